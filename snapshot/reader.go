@@ -65,7 +65,8 @@ type Reader struct {
 	key, field, value, packed []byte
 	pairs                     pairCheck
 
-	progress func(bytes int) // see Progress
+	progress    func(bytes int) // see Progress
+	peekedUntil int64           // the offset up to which PeekKeys has looked
 
 	templates  map[uint64]fieldNames // by id; never iterated
 	compressed bool

@@ -9,7 +9,8 @@ import (
 
 // A feature is something whose cost for SET is measured. It gets its own cluster, so that what it stores does not slow the plain writes.
 type feature struct {
-	without, with string // labels
+	without, with string               // labels
+	prepareBoth   func(*cluster) error // for the cluster without the feature too; may be nil
 	prepare       func(*cluster) error
 	measure       func(workload, *cluster) (sample, error)
 	report        func() // prints more about the last workload; may be nil
@@ -25,6 +26,11 @@ func (f feature) compare(o *options, name string, chosen []string) error {
 	defer stopAll(clusters)
 	if err != nil {
 		return err
+	}
+	for i := 0; f.prepareBoth != nil && i < len(clusters); i++ {
+		if err := f.prepareBoth(clusters[i]); err != nil {
+			return err
+		}
 	}
 	if err := f.prepare(clusters[1]); err != nil {
 		return err

@@ -5,7 +5,7 @@
 //	bench [flags] memory|node-memory|files|latency|sizes|ranking SYSTEM,SYSTEM[,…]
 //	bench [flags] restart|failover|join|idle SYSTEM
 //	bench [flags] json|json-memory|vectors|indexing|index-recovery SYSTEM
-//	bench [flags] changes|once SYSTEM WORKLOAD…
+//	bench [flags] changes|changes-waiting|once|other-indexes SYSTEM WORKLOAD…
 //	bench [flags] changes-delay SYSTEM
 //
 // The servers listen on loopback and store their data in a temporary directory. Because the load and the servers share the CPUs, only
@@ -27,7 +27,7 @@ bench [flags] across SYSTEM[,…] [WORKLOAD…]
 bench [flags] memory|node-memory|files|latency|sizes|ranking SYSTEM,SYSTEM[,…]
 bench [flags] restart|failover|join|idle SYSTEM
 bench [flags] json|json-memory|vectors|indexing|index-recovery SYSTEM
-bench [flags] changes|once SYSTEM WORKLOAD…
+bench [flags] changes|changes-waiting|once|other-indexes SYSTEM WORKLOAD…
 bench [flags] changes-delay SYSTEM
 
 flags:
@@ -105,7 +105,8 @@ func run(args []string) error {
 
 func defaultKeys(what string) int {
 	switch what {
-	case "throughput", "across", "json", "json-memory", "vectors", "indexing", "changes", "changes-delay", "once":
+	case "throughput", "across", "json", "json-memory", "vectors", "indexing", "changes", "changes-delay", "changes-waiting", "once",
+		"other-indexes":
 		return 100_000
 	case "ranking", "index-recovery":
 		return 300_000
@@ -156,6 +157,10 @@ func dispatch(o *options, what string, systems, workloads []string) error {
 		return changes(o, systems[0], workloads)
 	case "changes-delay":
 		return changesDelay(o, systems[0])
+	case "changes-waiting":
+		return waitingOnFeed(o, systems[0], workloads)
+	case "other-indexes":
+		return unrelatedIndexes(o, systems[0], workloads)
 	case "once":
 		return once(o, systems[0], workloads)
 	}

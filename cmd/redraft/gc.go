@@ -12,22 +12,32 @@ import (
 const (
 	minGarbageLimit = 32 << 20 // bytes
 	garbagePercent  = 12       // of the live heap
-	maxGCPercent    = 1600     // for a nearly empty heap
+	// startPercent replaces garbagePercent until the node is ready. Most of what it allocates until then is data, so collections free little,
+	// but they take half of the CPU time. The percentage stays within the headroom that docs/memory.md recommends.
+	startPercent = 40
+	maxGCPercent = 1600 // for a nearly empty heap
 )
 
 // tuneCollector limits garbage to 12% of the live heap or 32 MiB, whichever is larger, until ctx ends. After each collection, it sets the
-// GC percentage for the next one.
-func tuneCollector(ctx context.Context) {
+// GC percentage for the next one. Until ready is closed, it allows more garbage; see startPercent.
+func tuneCollector(ctx context.Context, ready <-chan struct{}) {
 	collected := make(chan struct{}, 1)
+	watchCollection(collected)
 	percent := 0
 	for {
-		if p := collectorPercent(liveHeap()); p != percent {
+		p := collectorPercent(liveHeap())
+		if ready != nil {
+			p = max(p, startPercent)
+		}
+		if p != percent {
 			percent = p
 			debug.SetGCPercent(p)
 		}
-		watchCollection(collected)
 		select {
 		case <-collected:
+			watchCollection(collected)
+		case <-ready:
+			ready = nil
 		case <-ctx.Done():
 			return
 		}

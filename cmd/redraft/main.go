@@ -56,7 +56,8 @@ func serve(line *cmdline.Line) error {
 func run(o node.Options, stderr io.Writer) error {
 	ctx := untilSignal(stderr)
 	raiseTimerSlack()
-	go tuneCollector(ctx)
+	ready := make(chan struct{})
+	go tuneCollector(ctx, ready)
 	announcePprof, err := servePprof(o.Config.Get("pprof"), o.Log)
 	if err != nil {
 		return err
@@ -87,6 +88,7 @@ func run(o node.Options, stderr io.Writer) error {
 	}
 	defer time.AfterFunc(startTimeout, notifier.Started).Stop()
 	if n.Ready(ctx) == nil {
+		close(ready)
 		notifier.Ready()
 	}
 	return n.Wait()

@@ -43,3 +43,10 @@ func (p *Prefetcher) Load(db *Database) {
 		}
 	}
 }
+
+// loadRecords reads the first and the last byte of each record. That covers the cache lines of most records.
+func (p *Prefetcher) loadRecords(records []record) {
+	for _, r := range records {
+		p.sum += int(r[0]) + int(r[len(r)-1])
+	}
+}

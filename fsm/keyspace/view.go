@@ -73,17 +73,28 @@ func (v *View) Release(limit int) (more bool) {
 func (v *View) Write(out *snapshot.Writer) {
 	out.ResizeDB(uint64(v.keys), uint64(v.expires))
 	var cells value.Cells = v.cells
+	var prefetcher Prefetcher
+	batch := make([]record, 0, PrefetchBatch)
+	writeBatch := func() {
+		prefetcher.loadRecords(batch)
+		for _, r := range batch {
+			writeKey(out, &v.objects, cells, r)
+		}
+		batch = batch[:0]
+	}
 	for i := range v.slots {
 		if v.omitted.Has(i) {
 			continue
 		}
-		written := 0
 		v.slots[i].Scan(0, func(_, cell uint32) bool {
-			writeKey(out, &v.objects, cells, record(v.cells.Bytes(arena.Ref(cell))))
-			written++
+			batch = append(batch, record(v.cells.Bytes(arena.Ref(cell))))
+			if len(batch) == cap(batch) {
+				writeBatch()
+			}
 			return true
 		})
-		if written > 0 && v.Progress != nil {
+		writeBatch()
+		if written := v.slots[i].Len(); written > 0 && v.Progress != nil {
 			v.Progress(written)
 		}
 	}

@@ -182,7 +182,7 @@ func verify(dir string, s listed, log *slog.Logger) error {
 		return err
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	sum := newChecksum()
+	sum := new(checksum)
 	m := meter.New(about.Size, meter.Bytes)
 	if log != nil {
 		defer m.Log(log, "checking a snapshot")()
@@ -190,7 +190,7 @@ func verify(dir string, s listed, log *slog.Logger) error {
 	if _, err := io.Copy(sum, m.Reader(f)); err != nil {
 		return damage.In(path, err)
 	}
-	if !bytes.Equal(sum.Sum(nil), about.CRC) {
+	if !bytes.Equal(sum.bytes(), about.CRC) {
 		return damage.New(path, "its checksum is wrong")
 	}
 	return nil

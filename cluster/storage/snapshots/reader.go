@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
-	"hash"
-	"hash/crc64"
 	"io"
 	"os"
 	"path/filepath"
@@ -23,7 +21,7 @@ type reader struct {
 	buffer  *bufio.Reader // not embedded: its WriteTo would pass the last bytes on unchecked
 	file    *os.File
 	left    int64 // bytes not read yet
-	sum     hash.Hash64
+	sum     checksum
 	want    []byte
 	damaged func(error) // called for a wrong checksum, and for a file that cannot be read
 }
@@ -35,7 +33,7 @@ func (r *reader) Read(p []byte) (int, error) {
 	n, err := r.buffer.Read(p[:min(int64(len(p)), r.left)])
 	_, _ = r.sum.Write(p[:n]) // never fails
 	r.left -= int64(n)
-	if err != nil || (r.left == 0 && !bytes.Equal(r.sum.Sum(nil), r.want)) {
+	if err != nil || (r.left == 0 && !bytes.Equal(r.sum.bytes(), r.want)) {
 		if err == nil || err == io.EOF {
 			err = fmt.Errorf("%s is damaged", r.file.Name())
 		}
@@ -64,7 +62,6 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 				buffer:  bufio.NewReaderSize(file, 1<<18),
 				file:    file,
 				left:    about.Size,
-				sum:     newChecksum(),
 				want:    about.CRC,
 				damaged: func(err error) { s.discard(id, err) },
 			}, nil
@@ -118,8 +115,6 @@ func (s *Store) OpenNewest(index uint64) (io.ReadCloser, int64, error) {
 		}
 	}
 }
-
-func newChecksum() hash.Hash64 { return crc64.New(crc64.MakeTable(crc64.ECMA)) }
 
 // List lists the snapshots that can be used, the newest first.
 func (s *Store) List() ([]*raft.SnapshotMeta, error) {

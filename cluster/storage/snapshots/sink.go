@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"os"
 	"path/filepath"
@@ -34,7 +33,7 @@ type Sink struct {
 	dir       string // while it is being written
 	state     fileutil.File
 	buffered  *bufio.Writer
-	sum       hash.Hash64
+	sum       checksum
 	done      bool
 	verify    func(io.Reader) error // nil if this node created the snapshot
 	completed func()
@@ -43,7 +42,7 @@ type Sink struct {
 // newSink creates the directory and the state file of a new snapshot.
 func (s *Store) newSink(about raft.SnapshotMeta) (*Sink, error) {
 	about.ID = fmt.Sprintf(nameFormat, about.Term, about.Index, time.Now().UnixMilli())
-	sink := &Sink{store: s, disk: s.options.Disk, about: meta{SnapshotMeta: about}, sum: newChecksum(), completed: func() {}}
+	sink := &Sink{store: s, disk: s.options.Disk, about: meta{SnapshotMeta: about}, completed: func() {}}
 	sink.dir = filepath.Join(s.dir, about.ID+tmpSuffix)
 	if err := sink.disk.Mkdir(sink.dir, 0o755); err != nil {
 		return nil, err
@@ -53,7 +52,7 @@ func (s *Store) newSink(about raft.SnapshotMeta) (*Sink, error) {
 	if err != nil {
 		return nil, errors.Join(err, sink.discard())
 	}
-	sink.buffered = bufio.NewWriterSize(io.MultiWriter(fileutil.WriteBehind(sink.state), sink.sum), 64<<10)
+	sink.buffered = bufio.NewWriterSize(io.MultiWriter(fileutil.WriteBehind(sink.state), &sink.sum), 64<<10)
 	s.written.Store(0)
 	return sink, nil
 }
@@ -112,7 +111,7 @@ func (s *Sink) complete() error {
 	if err := s.check(); err != nil {
 		return err
 	}
-	s.about.CRC = s.sum.Sum(nil)
+	s.about.CRC = s.sum.bytes()
 	text, err := json.Marshal(&s.about)
 	if err != nil {
 		return err

@@ -104,6 +104,9 @@ func scanHead(r io.Reader, visit func(name string, value []byte)) (p *groupSnaps
 // auxIndexes holds the definitions of search indexes. Every group has them, so they survive in an export without group 0.
 const auxIndexes = "redraft-indexes"
 
+// auxIndexContent begins the contents of the indexes, which may take gigabytes. They follow auxOwnership.
+const auxIndexContent = "redraft-index-content"
+
 // keepsField reports whether an auxiliary field of group 0 is copied into the backup of a sharded cluster.
 func keepsField(name string) bool {
 	suffix, isRedraft := strings.CutPrefix(name, "redraft-")
@@ -124,8 +127,17 @@ func IsOfOneGroup(path string) bool {
 
 // hasOnlySomeSlots is like IsOfOneGroup, for the content of a file.
 func hasOnlySomeSlots(r io.Reader) bool {
-	p, _ := readHead(r)
-	return p.group != 0 || p.owned != slots.All()
+	rd := snapshot.NewReader(r, snapshot.Limits{String: math.MaxInt})
+	for {
+		e, err := rd.Next()
+		if err != nil || e.Op != snapshot.OpAux || string(e.Key) == auxIndexContent {
+			return false
+		}
+		if string(e.Key) == auxOwnership {
+			o, err := ownership.Decode(e.Value)
+			return err == nil && (o.Group != 0 || o.Owned != slots.All())
+		}
+	}
 }
 
 // groupSnapshots are the snapshots of one backup, the newest first.

@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/settings"
 	"github.com/redraftdb/redraft/fsm/internal/types/search"
+	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/ownership"
 )
@@ -69,6 +70,8 @@ type Loader struct {
 	last    []byte // the key that was read last
 	engine  *lua.Engine
 	indexes *search.IndexCollector
+
+	prefetcher keyspace.Prefetcher
 }
 
 // New returns a Loader for a machine to which nothing has been applied. It returns an error if a setting is invalid.

@@ -108,6 +108,8 @@ func (l *Loader) readKey(rd *snapshot.Reader, e snapshot.Entry) error {
 		e.ExpireMS = max(e.ExpireMS, 1) // for a database, 0 means no deadline
 	}
 	err = db.ReadKey(rd, e, l.scratch.State().ReadOptions())
+	rd.PeekKeys(keyspace.PrefetchBatch, func(key []byte) { l.prefetcher.Add(db, key) }) // another server's order is random for our tables
+	l.prefetcher.Load(db)
 	if errors.Is(err, value.ErrEmpty) {
 		return nil // some releases of Redis wrote keys with empty values, and Redis skips them, too
 	}

@@ -127,9 +127,13 @@ var ErrTwice = errors.New("it comes twice")
 func (st *State) LoadField(name string, value []byte) error {
 	for i := range st.schema.Sections {
 		for _, field := range st.schema.Sections[i].Fields {
-			if field.Name == name {
-				return field.Load(st, bytes.Clone(value))
+			if field.Name != name {
+				continue
 			}
+			if !field.Borrows {
+				value = bytes.Clone(value)
+			}
+			return field.Load(st, value)
 		}
 	}
 	return st.loadOwnField(name, string(value))

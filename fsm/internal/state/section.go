@@ -52,6 +52,8 @@ type Field struct {
 	Name string
 	// Load reads one occurrence of the field, and may keep value. It returns an error if the value is damaged.
 	Load func(st *State, value []byte) error
+	// Borrows says that Load neither keeps nor changes value, which then need not be copied.
+	Borrows bool
 }
 
 // A Frozen is a section as it was at one index. Its functions may be nil.

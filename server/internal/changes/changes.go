@@ -4,6 +4,7 @@
 // package connects the two, and lets the nodes help each other:
 //
 //	cmd_changes.go   the command, including the wait for BLOCK
+//	sieve.go         wakes a waiting consumer only for the changes that pass its filter
 //	batch.go         encodes the reply
 //	memory.go        limits the memory of all replies
 //	source.go        finds a head, frames or a page, on this node or on another
@@ -36,6 +37,7 @@ type Service struct {
 	cluster string                    // the cluster's ID; set before dir
 	upkeep  upkeep
 	budget  budget
+	sieve   sieve
 	batches sync.Pool // of *batch
 	paging  sync.Map  // maps each *router.Client that is reading a page to its *pageMemory
 	down    sync.Map  // the numbers of the groups that count as down; see confirmedHead
@@ -52,6 +54,8 @@ func (s *Service) Connect(node *core.Node, set *groups.Set) {
 	s.groups = set
 	s.sinks = map[int]*sink{}
 	s.remote = map[int]*watched{}
+	s.sieve.service = s
+	s.sieve.due = make(chan struct{}, 1)
 	s.budget.monitor = node.Memory
 	s.addSink(set.Root)
 	set.OnCopy = s.addSink

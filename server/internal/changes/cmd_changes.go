@@ -153,8 +153,8 @@ func (s *source) collect(cursor *reader.Cursor, o options) error {
 	}
 }
 
-// wait blocks the client until a head has changed. It releases the buffers of the empty batch while it waits, because they would not count
-// against any memory limit.
+// wait blocks the client until a head has changed, or with a filter, until a change may pass it. It releases the buffers of the empty batch
+// while it waits, because they would not count against any memory limit.
 func (s *source) wait(limit time.Duration, changed <-chan struct{}) groups.Ending {
 	status := s.batch.status
 	s.freeBatch(s.batch)
@@ -163,6 +163,11 @@ func (s *source) wait(limit time.Duration, changed <-chan struct{}) groups.Endin
 		s.batch = s.newBatch(s.caller.Out().Protocol())
 		s.batch.status = status
 	}()
+	if s.waiter != nil {
+		var remove func()
+		changed, remove = s.sieve.add(s.waiter, changed)
+		defer remove()
+	}
 	return s.caller.Client().Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, changed, nil)
 }
 
@@ -183,6 +188,7 @@ func (s *source) read(cursor *reader.Cursor, o options, confirm bool) (waits boo
 		s.batch.status, waits, err = r.Read()
 		if s.hasSameRights(access) {
 			*cursor = *r.Cursor
+			s.waiter = r.Waiter(cursor, access.Index)
 			return waits, err
 		}
 		s.batch.clear()

@@ -24,6 +24,7 @@ type source struct {
 	caller session.Caller
 	args   [][]byte
 	batch  *batch
+	waiter *reader.Waiter // set by a read after which the consumer may wait in the sieve
 }
 
 // Head implements reader.Source. It waits until this node knows the ACL users that were in effect at the head.
@@ -48,7 +49,7 @@ func (s *source) Head(group int, confirm bool) (h changefeed.Head, err error) {
 }
 
 // knownHead returns the head of a group without waiting, and ensures that this node learns of the next head soon.
-func (s *source) knownHead(group int) (h changefeed.Head, err error) {
+func (s *Service) knownHead(group int) (h changefeed.Head, err error) {
 	if s.isDropped(group) {
 		return h, reader.ErrDropped
 	} else if s.node.ClusterMap().Group(group) == nil {

@@ -40,7 +40,7 @@ func Component() machine.Component {
 			Fields: []state.Field{
 				{Name: FieldIndexes, Load: loadDefinitions},
 				{Name: fieldContent, Load: loadContent},
-				{Name: fieldCache, Load: loadCache},
+				{Name: fieldCache, Load: loadCache, Borrows: true},
 			},
 			Freeze:         freeze,
 			Loaded:         fillIndexes,

@@ -14,16 +14,21 @@ import (
 const (
 	cachedRecords = 1
 	cachedBlocks  = 2
+	cachedIDs     = 3
 )
+
+// cachePieceSize is like pieceSize, but small enough that a snapshot.Reader can reuse its buffer for most pieces.
+const cachePieceSize = 32 << 10
 
 // A Cache holds the records and the terms of an index, as SaveCache has written them. Load could get all of it from the keys, but that
 // takes several times as long.
 //
 // A Cache does not check that its content fits the keys. Its user must protect the pieces with a checksum.
 type Cache struct {
-	def     *schema.Definition
-	records []*record // in the order of the ids, without what the key itself provides: its name, its slot and its deadline
-	columns []posting.Loader
+	def      *schema.Definition
+	records  []*record // in the order of the ids, without what the key itself provides: its name, its slot and its deadline
+	idsByKey []uint32  // in the order of their keys
+	columns  []posting.Loader
 }
 
 // SaveCache calls emit with the pieces that Cache.Add takes. A piece is valid only until emit returns. Indexes that behave identically
@@ -42,16 +47,23 @@ func (x *Index) SaveCache(emit func(piece []byte)) {
 	for id := range uint32(x.documents.records.Len()) {
 		if rec := x.documents.records.Get(id); rec != nil {
 			piece = rec.appendEncoded(piece)
-			flush(pieceSize)
+			flush(cachePieceSize)
 		}
 	}
+	flush(0)
+	piece = append(piece[:0], cachedIDs)
+	x.documents.ids.Scan(func(_ string, id uint32) bool {
+		piece = binary.AppendUvarint(piece, uint64(id))
+		flush(cachePieceSize)
+		return true
+	})
 	flush(0)
 	for i, c := range x.columns {
 		piece = binary.AppendUvarint(append(piece[:0], cachedBlocks), uint64(i))
 		headLen = len(piece)
 		for b := range c.terms.From("") {
 			piece = b.AppendEncoded(piece)
-			flush(pieceSize)
+			flush(cachePieceSize)
 		}
 		flush(0)
 	}
@@ -93,6 +105,10 @@ func (c *Cache) Add(piece []byte) bool {
 	case cachedRecords:
 		for ok && r.Len() > 0 {
 			ok = c.readRecord(&r)
+		}
+	case cachedIDs:
+		for r.Len() > 0 {
+			c.idsByKey = append(c.idsByKey, uint32(r.Uvarint()))
 		}
 	case cachedBlocks:
 		i := r.Uvarint()

@@ -108,6 +108,16 @@ func (d *documents) newID() uint32 {
 
 // replace stores the record of an id. Either old or updated may be nil, but not both.
 func (d *documents) replace(id uint32, old, updated *record) (work int64) {
+	if old == nil {
+		d.ids.Set(updated.key, id)
+	} else if updated == nil {
+		d.ids.Delete(old.key)
+	}
+	return d.store(id, old, updated)
+}
+
+// store is like replace, but does not update d.ids.
+func (d *documents) store(id uint32, old, updated *record) (work int64) {
 	d.records.Set(id, updated)
 	var oldDeadline, newDeadline int64
 	if old != nil {
@@ -116,7 +126,6 @@ func (d *documents) replace(id uint32, old, updated *record) (work int64) {
 		d.bytes -= old.bytes()
 		d.words -= old.words()
 	} else {
-		d.ids.Set(updated.key, id)
 		d.free.Remove(id)
 	}
 	if updated != nil {
@@ -125,7 +134,6 @@ func (d *documents) replace(id uint32, old, updated *record) (work int64) {
 		d.bytes += updated.bytes()
 		d.words += updated.words()
 	} else {
-		d.ids.Delete(old.key)
 		d.free.Add(id)
 	}
 	work = changePresence(d.all, id, old != nil, updated != nil)

@@ -163,17 +163,17 @@ func (x *Index) replace(id uint32, old, updated *record) (work int64) {
 		listOf := func(other uint32) posting.List { return x.documents.records.Get(other).cell(i).terms }
 		work += 1 + c.terms.Replace(id, old.cell(i).terms, updated.cell(i).terms, listOf)
 	}
-	return work + x.replaceRecord(id, old, updated)
+	return work + x.replaceMissing(id, old, updated) + x.documents.replace(id, old, updated)
 }
 
-// replaceRecord is the part of replace that does not concern terms.
-func (x *Index) replaceRecord(id uint32, old, updated *record) (work int64) {
+// replaceMissing updates the sets of the documents that lack a field.
+func (x *Index) replaceMissing(id uint32, old, updated *record) (work int64) {
 	for i, c := range x.columns {
 		if x.def.Fields[i].IndexMissing {
 			work += changePresence(c.missing, id, old.cell(i).state == absent, updated.cell(i).state == absent)
 		}
 	}
-	return work + x.documents.replace(id, old, updated)
+	return work
 }
 
 // changePresence adds a document to a set or removes it, if wasMember and isMember differ.

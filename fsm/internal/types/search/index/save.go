@@ -80,6 +80,7 @@ type loader struct {
 	db         *keyspace.Database
 	cache      *Cache // nil if the documents have to be read
 	fields     []loadedField
+	ids        []uint32   // of all documents
 	vocabulary vocabulary // shared by all documents
 }
 
@@ -100,6 +101,9 @@ func (l *loader) load(pieces [][]byte) error {
 		if err := l.piece(wire.NewReader(piece)); err != nil {
 			return err
 		}
+	}
+	if err := l.fillIDs(); err != nil {
+		return err
 	}
 	header := wire.NewReader(pieces[0])
 	agrees := header.Byte() == pieceHeader && header.Uvarint() == uint64(l.Len()) && header.Uvarint() == uint64(l.failures.reasons.Len())
@@ -126,6 +130,25 @@ func (l *loader) load(pieces [][]byte) error {
 		if loaded.Len() != len(f.byID) {
 			return errDamaged
 		}
+	}
+	return nil
+}
+
+// fillIDs fills the map from keys to ids, which is fastest in the order of the keys. It fails if a key has two ids.
+func (l *loader) fillIDs() error {
+	d, ids := &l.documents, l.ids
+	if l.cache != nil {
+		ids = l.cache.idsByKey
+	}
+	for _, id := range ids {
+		rec := d.records.Get(id)
+		if rec == nil {
+			return errDamaged
+		}
+		d.ids.Load(rec.key, id)
+	}
+	if d.ids.Len() != len(l.ids) {
+		return errDamaged
 	}
 	return nil
 }
@@ -179,11 +202,9 @@ func (l *loader) document(piece *wire.Reader) error {
 	if err != nil {
 		return fmt.Errorf("key %.100q: %w", key, err)
 	}
-	before := l.Len()
-	l.replaceRecord(id, nil, rec)
-	if l.Len() == before { // the key has two ids
-		return errDamaged
-	}
+	l.replaceMissing(id, nil, rec)
+	l.documents.store(id, nil, rec)
+	l.ids = append(l.ids, id)
 	for i := range l.fields {
 		if f := &l.fields[i]; r.vectors[i] != nil {
 			if f.byID == nil {
