@@ -34,19 +34,25 @@ func (p *Prefetcher) Load(db *Database) {
 	for _, at := range positions {
 		p.sum += db.slots[at.slot].Len()
 	}
+	for _, at := range positions {
+		p.sum += int(db.slots[at.slot].Touch(at.frag))
+	}
 	for i, at := range positions {
 		cells[i] = db.slots[at.slot].First(at.frag)
 	}
+	var buf [PrefetchBatch]record
+	records := buf[:0]
 	for _, cell := range cells {
 		if cell != 0 {
-			p.sum += int(db.recordAt(arena.Ref(cell))[0])
+			records = append(records, db.recordAt(arena.Ref(cell)))
 		}
 	}
+	p.loadRecords(records)
 }
 
-// loadRecords reads the first and the last byte of each record. That covers the cache lines of most records.
+// loadRecords reads the first, the middle and the last byte of each record. That covers the cache lines of most records.
 func (p *Prefetcher) loadRecords(records []record) {
 	for _, r := range records {
-		p.sum += int(r[0]) + int(r[len(r)-1])
+		p.sum += int(r[0]) + int(r[len(r)/2]) + int(r[len(r)-1])
 	}
 }

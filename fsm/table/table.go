@@ -55,6 +55,19 @@ func (t *Table) Find(frag uint32, match func(ref uint32) bool) (uint32, bool) {
 	return 0, false
 }
 
+// Touch reads the place at which the search for a fragment begins, so that the CPU loads it into its cache. The result means nothing. Unlike
+// a search, Touch does not branch on what it reads, so the CPU can work on many calls at once.
+func (t *Table) Touch(frag uint32) uint32 {
+	s, depth := t.segment(frag)
+	if len(s.places) == 0 {
+		return 0
+	}
+	p := s.all()
+	i := home(frag, depth, len(s.places))
+	const usualRun = 4 // most searches end within this many places
+	return uint32(p[i] + p[min(i+usualRun, len(p)-1)])
+}
+
 // First returns the first ref with the given fragment, or 0 if there is none.
 func (t *Table) First(frag uint32) uint32 {
 	s, depth := t.segment(frag)

@@ -3,17 +3,19 @@ package eventloop
 import (
 	"net"
 	"os"
+	"sync"
 )
 
 // Conn is a connection that a Loop serves, in turns. A turn is one call of the function passed to Add.
 type Conn struct {
-	loop  *Loop
-	id    uint64
-	serve func(w *Worker)
+	loop   *Loop
+	id     uint64
+	serve  func(w *Worker)
+	next   *Conn   // in a queue, whose mutex guards it
+	worker *Worker // the worker that has last called serve
 
-	// The mutex of the loop protects these.
+	mu           sync.Mutex // locked after the mutexes of the loop and of a worker
 	state        state
-	next         *Conn         // in the queue
 	disconnected bool          // the client will send nothing more
 	input        bool          // something may have arrived since the last turn began
 	arrivals     chan struct{} // nil until Arrivals is called
@@ -68,68 +70,59 @@ func (c *Conn) register(socket net.Conn) error {
 
 // arrived handles an event that does not come from the poller.
 func (c *Conn) arrived(disconnected bool) {
-	c.loop.mu.Lock()
-	defer c.loop.mu.Unlock()
-	c.event(disconnected)
-	c.announce()
+	if c.event(disconnected) {
+		c.announce()
+	}
 }
 
-// announce finds a worker for a connection that was queued without a poll. The caller holds the mutex.
+// announce queues a connection for which no poll has returned an event, and finds a worker for it.
 func (c *Conn) announce() {
-	if !c.loop.PollsSockets() {
-		c.loop.beginRound()
+	l := c.loop
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ready.push(c)
+	if !l.PollsSockets() {
+		l.beginRound()
 	}
-	c.loop.wakeWorkerIfNeeded()
+	l.wakeWorkerIfNeeded()
 }
 
 // Rearm allows the next turn. That turn starts when something arrives, or immediately if hasMoreWork is true or something has arrived since
 // the current turn began. The next turn may begin before serve returns, so serve needs its own lock.
 func (c *Conn) Rearm(hasMoreWork bool) {
-	c.loop.mu.Lock()
-	defer c.loop.mu.Unlock()
+	c.mu.Lock()
 	// A disconnected client needs another turn, because no further event will announce the end of its input.
-	if hasMoreWork || c.disconnected || c.state == servedNotified {
-		c.enqueue()
-		c.loop.wakeWorkerIfNeeded()
-	} else {
-		c.state = resting
+	again := c.endTurn(hasMoreWork || c.disconnected)
+	c.mu.Unlock()
+	if again {
+		c.announce()
 	}
 }
 
-// Defer postpones the rest of the turn until all connections of the round have had their turns. A round consists of the connections that
-// were ready after the last poll. Then serve is called again for each deferred connection, in the order of the Defer calls. Defer returns
-// false, and does nothing, if no other connection of the round is waiting or deferred, or if the loop has no poller. The loop does not poll
-// while a turn is deferred.
-func (c *Conn) Defer() bool {
-	l := c.loop
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.PollsSockets() || (l.round <= 0 && l.deferred.length == 0) { // without a poller, a round may never end
-		return false
-	}
-	l.deferred.push(c)
-	return true
-}
+// Defer postpones the rest of the turn until the other connections that were ready at the same time have had their turns, as far as the
+// same worker serves them. Then serve is called again for each deferred connection, in the order of the Defer calls. Defer returns false,
+// and does nothing, if no such connection is waiting or deferred, or if the loop has no poller.
+func (c *Conn) Defer() bool { return c.worker.postpone(c) }
 
 // Suspend is like Rearm, but for a connection that is waiting for something other than its client, and cannot finish until that wait is
 // over. Only a new event or Resume triggers the next turn, even if the client has already disconnected.
 func (c *Conn) Suspend() {
-	c.loop.mu.Lock()
-	defer c.loop.mu.Unlock()
-	if c.state == servedNotified {
-		c.enqueue()
-		c.loop.wakeWorkerIfNeeded()
-	} else {
-		c.state = resting
+	c.mu.Lock()
+	again := c.endTurn(false)
+	c.mu.Unlock()
+	if again {
+		c.announce()
 	}
 }
 
 // Resume is like Wake, but does not make Worker.HasInput return true.
 func (c *Conn) Resume() {
-	c.loop.mu.Lock()
-	defer c.loop.mu.Unlock()
-	c.schedule()
-	c.announce()
+	c.mu.Lock()
+	mustQueue := c.schedule()
+	c.mu.Unlock()
+	if mustQueue {
+		c.announce()
+	}
 }
 
 // Wake triggers a turn even if nothing has arrived. Before Start it has no effect, because Start triggers a turn anyway.
@@ -139,15 +132,17 @@ func (c *Conn) Wake() { c.arrived(false) }
 func (c *Conn) Remove() {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
-	c.state = removed
 	delete(c.loop.conns, c.id)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.state = removed
 }
 
 // Arrivals returns a channel that receives a value when something arrives, or the client disconnects. The channel starts with a value,
 // because data may have arrived before the call.
 func (c *Conn) Arrivals() <-chan struct{} {
-	c.loop.mu.Lock()
-	defer c.loop.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.arrivals == nil {
 		c.arrivals = make(chan struct{}, 1)
 	}
@@ -155,32 +150,47 @@ func (c *Conn) Arrivals() <-chan struct{} {
 	return c.arrivals
 }
 
-// event queues the connection, because something has arrived or the client has disconnected. If the connection is in the middle of a turn,
-// Rearm queues it later. The caller holds the mutex.
-func (c *Conn) event(disconnected bool) {
+// event records that something has arrived or the client has disconnected, and reports whether the caller must queue the connection. If the
+// connection is in the middle of a turn, Rearm queues it later.
+func (c *Conn) event(disconnected bool) (mustQueue bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.disconnected = c.disconnected || disconnected
 	c.input = true
 	c.signal()
-	c.schedule()
+	return c.schedule()
 }
 
-// schedule causes a turn. The caller holds the mutex.
-func (c *Conn) schedule() {
+// schedule causes a turn, and reports whether the caller must queue the connection. The caller holds c.mu.
+func (c *Conn) schedule() (mustQueue bool) {
 	switch c.state {
-	case served, servedNotified:
+	case served:
 		c.state = servedNotified
 	case resting:
-		c.enqueue()
+		c.state = queued
+		return true
 	}
+	return false
 }
 
-// enqueue adds the connection to the queue of those waiting for a turn. The caller holds the mutex.
-func (c *Conn) enqueue() {
-	c.state = queued
-	c.loop.ready.push(c)
+// beginTurn records that a turn begins, and reports whether something may have arrived since the last one began.
+func (c *Conn) beginTurn() (hasInput bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	hasInput = c.input
+	c.input = false
+	c.state = served
+	return hasInput
 }
 
-// signal sends a value to arrivals.
+// endTurn records that a turn has ended, and reports whether the caller must queue the connection. The caller holds c.mu.
+func (c *Conn) endTurn(wantsAnother bool) (mustQueue bool) {
+	mustQueue = wantsAnother || c.state == servedNotified
+	c.state = resting
+	return mustQueue && c.schedule()
+}
+
+// signal sends a value to arrivals. The caller holds c.mu.
 func (c *Conn) signal() {
 	select {
 	case c.arrivals <- struct{}{}:
@@ -210,4 +220,18 @@ func (q *queue) pop() *Conn {
 	c.next = nil
 	q.length--
 	return c
+}
+
+// prepend moves all connections of front to the start of q.
+func (q *queue) prepend(front *queue) {
+	if front.length == 0 {
+		return
+	}
+	if q.length == 0 {
+		q.last = front.last
+	}
+	front.last.next = q.first
+	q.first = front.first
+	q.length += front.length
+	*front = queue{}
 }

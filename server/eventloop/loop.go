@@ -5,7 +5,7 @@
 //
 // Here, a few goroutines serve all connections: the workers. When there is nothing to do, one of them polls: it waits until the kernel
 // (epoll) says which connections have received something. Then it serves them, one after the other. If many are ready at once, several
-// workers serve them, and the order is not guaranteed.
+// workers each serve a share of them, and the order is not guaranteed.
 //
 // A worker whose connection has to wait for something else, such as the log, first hands the loop off to another worker (Worker.HandOff).
 // If a worker takes a long time without doing so, Loop.watch notices it within two milliseconds.
@@ -37,13 +37,14 @@ type Loop struct {
 	conns    map[uint64]*Conn // by their ids
 	lastID   uint64
 	ready    queue
-	deferred queue     // connections that continue their turns at the end of the round
-	active   []*Worker // workers that are serving a connection, and have not called HandOff
+	deferred queue     // deferred turns that workers have handed off
+	active   []*Worker // workers that are serving a share, and have not called HandOff
 	limit    int       // maximum length of active: one worker keeps the order, several are faster
 	idle     []*Worker
 	waking   int         // workers that have been woken, and are going to look for work
 	polling  bool        // a worker is polling, or there is no poller
-	round    int         // turns left before the next poll; starts at the number of connections that were ready after the last poll
+	round    int         // connections to hand out before the next poll; at first, all that were ready after the last poll
+	share    int         // how many of them a worker takes at once
 	timer    *time.Timer // calls watch
 	watching bool        // the timer is set
 	closed   bool
@@ -114,115 +115,14 @@ func (l *Loop) wakeWorkerIfNeeded() {
 func (l *Loop) watch() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.active = slices.DeleteFunc(l.active, func(w *Worker) bool {
-		slow := w.seen == w.turn
-		w.seen = w.turn
-		return slow
-	})
+	for _, w := range slices.Backward(l.active) { // backward, because deactivate removes w from the list
+		if w.isStuck() {
+			w.deactivate()
+		}
+	}
 	l.wakeWorkerIfNeeded()
 	l.watching = len(l.active) > 0
 	if l.watching {
-		l.timer.Reset(watchEvery)
-	}
-}
-
-// Worker is a goroutine that serves connections.
-type Worker struct {
-	loop  *Loop
-	wake  chan struct{} // receives a value when the worker is woken
-	input bool          // see HasInput
-
-	// The mutex of the loop protects these.
-	turn uint64 // counts the turns that this worker has served
-	seen uint64 // the value of turn at the last call of watch
-}
-
-// HasInput reports whether something may have arrived on the connection between the start of its last turn and the start of this one.
-func (w *Worker) HasInput() bool { return w.input }
-
-// HandOff lets another worker continue the loop, because this one is about to wait for something. It may be called more than once. On a nil
-// Worker it does nothing.
-func (w *Worker) HandOff() {
-	if w == nil {
-		return
-	}
-	w.loop.mu.Lock()
-	defer w.loop.mu.Unlock()
-	w.deactivate()
-	w.loop.wakeWorkerIfNeeded()
-}
-
-// deactivate takes the worker out of the list of active ones, if it is there. The caller holds the mutex.
-func (w *Worker) deactivate() {
-	if i := slices.Index(w.loop.active, w); i >= 0 {
-		w.loop.active = slices.Delete(w.loop.active, i, i+1)
-	}
-}
-
-// run serves connections until the worker is not needed anymore.
-func (w *Worker) run() {
-	l := w.loop
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.waking--
-	for c := w.next(); c != nil; c = w.next() {
-		l.mu.Unlock()
-		c.serve(w)
-		l.mu.Lock()
-		w.deactivate()
-	}
-}
-
-// next waits for the next turn, and returns its connection. It returns nil if the worker is not needed anymore. The caller holds the mutex,
-// which next releases while it waits.
-func (w *Worker) next() *Conn {
-	l := w.loop
-	for !l.closed {
-		full := len(l.active) >= l.limit
-		pollIsDue := l.round <= 0 && !l.polling
-		switch {
-		case l.deferred.length > 0 && !full && l.round <= 0:
-			w.activate()
-			return l.deferred.pop()
-		case l.ready.length > 0 && !full && !pollIsDue:
-			return w.beginTurn()
-		case !l.polling && !full:
-			l.poll()
-		case len(l.idle) >= maxIdle:
-			return nil
-		default:
-			l.idle = append(l.idle, w)
-			l.mu.Unlock()
-			<-w.wake
-			l.mu.Lock()
-			l.waking--
-		}
-	}
-	return nil
-}
-
-// beginTurn begins the turn of the first connection in the queue. The caller holds the mutex.
-func (w *Worker) beginTurn() *Conn {
-	l := w.loop
-	c := l.ready.pop()
-	w.input = c.input
-	c.input = false
-	c.state = served
-	l.round--
-	w.activate()
-	return c
-}
-
-// activate records that the worker begins to serve a connection. The caller holds the mutex.
-func (w *Worker) activate() {
-	l := w.loop
-	w.turn++
-	l.active = append(l.active, w)
-	if l.ready.length+l.deferred.length >= minQueuedForHelp {
-		l.wakeWorkerIfNeeded()
-	}
-	if !l.watching {
-		l.watching = true
 		l.timer.Reset(watchEvery)
 	}
 }
@@ -236,8 +136,8 @@ func (l *Loop) poll() {
 	l.mu.Lock()
 	l.polling = false
 	for i := range events {
-		if c := l.conns[id(&events[i])]; c != nil {
-			c.event(disconnected(&events[i]))
+		if c := l.conns[id(&events[i])]; c != nil && c.event(disconnected(&events[i])) {
+			l.ready.push(c)
 		}
 	}
 	l.beginRound()
@@ -250,4 +150,18 @@ func (l *Loop) beginRound() {
 	if l.round >= minReadyForParallel {
 		l.limit = l.processors
 	}
+	l.share = (l.round + l.limit - 1) / l.limit
+}
+
+// shareSize returns how many connections the next worker takes from the queue. The caller holds the mutex.
+func (l *Loop) shareSize() int {
+	switch {
+	case !l.PollsSockets(): // a round begins with each arrival, so the last share says nothing about the next
+		return min(1, l.ready.length)
+	case l.round > 0:
+		return min(max(l.share, 1), l.round, l.ready.length)
+	case l.deferred.length > 0: // these turns come before those of the next round
+		return 0
+	}
+	return (l.ready.length + l.limit - 1) / l.limit // connections that were resumed during a poll
 }

@@ -80,6 +80,9 @@ func (f *framer) next(b []byte, limits *Limits, authenticated bool) event {
 		if b[f.start] != '*' {
 			return f.findLine(b)
 		}
+		if f.skipShortCommand(b, limits) {
+			return foundCommand
+		}
 		if event := f.readCount(b, limits, authenticated); event != foundCommand {
 			return event
 		}
@@ -102,6 +105,53 @@ func (f *framer) next(b []byte, limits *Limits, authenticated bool) event {
 	f.from = f.start
 	f.start = f.pos
 	return foundCommand
+}
+
+// skipShortCommand moves past the current command if it has arrived completely, is correct in every byte, and has only a few short
+// arguments. Nearly all commands are like that, and they need none of the state with which the other methods resume. Otherwise it changes
+// nothing, and returns false.
+func (f *framer) skipShortCommand(b []byte, limits *Limits) bool {
+	count, pos := shortHeader(b, f.start, '*')
+	if count < 1 || count > min(maxArgsNoAuth, limits.MaxArgs) || f.pos != f.start {
+		return false
+	}
+	var name, nameEnd int
+	for i := range count {
+		n, start := shortHeader(b, pos, '$')
+		pos = start + n + 2
+		if n < 0 || int64(n) > limits.MaxBulk || pos > len(b) || b[pos-2] != '\r' || b[pos-1] != '\n' {
+			return false
+		}
+		if i == 0 {
+			name, nameEnd = start, start+n
+		}
+	}
+	f.name, f.nameEnd = name, nameEnd
+	f.from = f.start
+	f.start, f.line, f.pos = pos, pos, pos
+	return true
+}
+
+// shortHeader parses a header of the given kind at b[at], and returns its number and its end. The number is -1 unless the header is
+// complete and correct, and has at most three digits.
+func shortHeader(b []byte, at int, kind byte) (n, end int) {
+	const window = len("$999\r\n")
+	if len(b)-at < window || b[at] != kind {
+		return -1, 0
+	}
+	h := (*[window]byte)(b[at:])
+	first, second, third := int(h[1]-'0'), int(h[2]-'0'), int(h[3]-'0')
+	switch {
+	case first > 9:
+	case h[2] == '\r' && h[3] == '\n':
+		return first, at + 4
+	case first == 0 || second > 9:
+	case h[3] == '\r' && h[4] == '\n':
+		return 10*first + second, at + 5
+	case third <= 9 && h[4] == '\r' && h[5] == '\n':
+		return 100*first + 10*second + third, at + 6
+	}
+	return -1, 0
 }
 
 // readCount reads the header with the number of arguments. It returns foundCommand if the arguments follow.

@@ -42,6 +42,10 @@ func (w *Writer) writeHeader(kind byte, n int) {
 		w.Buf = append(w.Buf, kind, '0'+byte(n), '\r', '\n')
 		return
 	}
+	if uint(n) < 100 {
+		w.Buf = append(w.Buf, kind, '0'+byte(n/10), '0'+byte(n%10), '\r', '\n')
+		return
+	}
 	w.Buf = append(w.Buf, kind)
 	w.Buf = strconv.AppendInt(w.Buf, int64(n), 10)
 	w.Buf = append(w.Buf, '\r', '\n')

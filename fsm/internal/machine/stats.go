@@ -62,8 +62,12 @@ type counters struct {
 }
 
 func (c *counters) addLookups(r *call.Result) {
-	c.hits.Add(r.Hits)
-	c.misses.Add(r.Misses)
+	if r.Hits > 0 {
+		c.hits.Add(r.Hits)
+	}
+	if r.Misses > 0 {
+		c.misses.Add(r.Misses)
+	}
 }
 
 // CountChanges adds to what INFO reports as changes since the last snapshot.

@@ -77,6 +77,7 @@ type Client struct {
 	router  *Router
 	node    *core.Node
 	conn    Conn
+	created time.Time
 	serial  uint64                  // number of the last proposal, blocking command or upload
 	written []ownWrite              // one for each group to which the client has written
 	since   groups.Moment           // the current reads must see everything that was acknowledged before this moment
@@ -92,6 +93,7 @@ type Client struct {
 // NewClient returns the Client of a new connection. Its owner must call Close when it is done.
 func (r *Router) NewClient(id uint64, addr string, conn Conn, out *output.Buffer, outbox *push.Outbox) *Client {
 	c := &Client{ID: id, Addr: addr, Out: out, Outbox: outbox, Deadline: deadline.New(conn.HandOff), router: r, node: r.node, conn: conn}
+	c.created = time.Now()
 	c.Delays.client = c
 	c.gone = c.isGone
 	c.Deadline.OnExpiry(c.Wake)

@@ -106,10 +106,10 @@ func (t *copyTarget) execute(calls []Call, out *output.Buffer, enough func() boo
 			}
 		}
 	}
-	started := time.Now()
+	started := time.Since(c.created) // unlike time.Now, this reads only the monotonic clock
 	n := g.Machine.Read(0, rand.Uint64(), reads)
 	buffers.calls = reads
-	buffers.times = buffers.times[:0].AppendReads(reads[:n], time.Since(started))
+	buffers.times = buffers.times[:0].AppendReads(reads[:n], time.Since(c.created)-started)
 	for i := range n {
 		calls[i].state = answered
 		calls[i].Took = buffers.times[i]

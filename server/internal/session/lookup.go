@@ -36,7 +36,8 @@ type finder struct {
 	node       *core.Node
 	listedOnly bool // ignore commands.Table.Unlisted, because the client is not in cluster mode
 
-	last     *command.Spec // the result of the last lookup
+	// An earlier lookup: the name as the client has written it, and the result.
+	lastName []byte
 	lastInfo *commands.Info
 }
 
@@ -55,6 +56,9 @@ func (f *finder) find(args [][]byte) (*commands.Info, string) {
 
 // lookup looks a command up in the table. Clients often repeat the same command, so the finder caches the result of the last lookup.
 func (f *finder) lookup(c *commands.Table, args [][]byte) (*commands.Info, string) {
+	if f.lastInfo != nil && string(args[0]) == string(f.lastName) {
+		return f.lastInfo, ""
+	}
 	spec, found := c.Specs.Lookup(args)
 	if found != command.Found && c.Unlisted != nil && !f.listedOnly {
 		if other, otherFound := c.Unlisted.Lookup(args); otherFound == command.Found {
@@ -70,8 +74,10 @@ func (f *finder) lookup(c *commands.Table, args [][]byte) (*commands.Info, strin
 	default:
 		return nil, commandinfo.UnknownCommand(args)
 	}
-	if spec != f.last {
-		f.last, f.lastInfo = spec, c.Of(spec)
+	e := c.Of(spec)
+	if !spec.Container() && spec.Parent() == nil { // otherwise the result depends on more than the name
+		f.lastName = append(f.lastName[:0], args[0]...)
+		f.lastInfo = e
 	}
-	return f.lastInfo, ""
+	return e, ""
 }

@@ -76,7 +76,9 @@ func TestSiftSkipsNothingWanted(t *testing.T) {
 // exactFeeds is a calm world whose heads are always current.
 type exactFeeds struct{ *world }
 
-func (f exactFeeds) Head(group int, _ bool) (changefeed.Head, error) { return f.world.Head(group, true) }
+func (f exactFeeds) Head(group int, _ bool) (changefeed.Head, error) {
+	return f.world.Head(group, true)
+}
 
 func TestSiftWakes(t *testing.T) {
 	t.Parallel()
