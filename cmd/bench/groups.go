@@ -25,12 +25,17 @@ func (c *cluster) spreadSlots(keys int) error {
 		}
 		return nil
 	})
+	c.locateKeys(keys)
+	return err
+}
+
+// locateKeys sets keysAt from leaders.
+func (c *cluster) locateKeys(keys int) {
 	c.keysAt = map[string][]int32{}
 	for n := range keys {
 		leader := c.leaders[command.Slot([]byte(load.Key(n)))]
 		c.keysAt[leader] = append(c.keysAt[leader], int32(n))
 	}
-	return err
 }
 
 // readLeaders fills c.leaders with the address of each slot's leader. It returns an error unless the groups have settled.

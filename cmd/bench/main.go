@@ -1,4 +1,4 @@
-// Command bench compares redraft with redis-server, or one build of redraft with another, on one machine.
+// Command bench compares redraft with redis-server, or one build of redraft with another.
 //
 //	bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
 //	bench [flags] across SYSTEM[,…] [WORKLOAD…]
@@ -10,6 +10,8 @@
 //
 // The servers listen on loopback and store their data in a temporary directory. Because the load and the servers share the CPUs, only
 // ratios within the same run are meaningful, and only if nothing else runs on the machine. docs/reference/performance.md has results.
+//
+// throughput can also measure servers that are already running on other hosts: see remote.go.
 package main
 
 import (
@@ -18,6 +20,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 )
@@ -40,6 +43,8 @@ type options struct {
 	redisVersion string // redis-version of redraft; empty for the default
 	dir          string // for the servers' data
 	rounds       int
+	threads      int           // of the load generator
+	password     string        // of the servers on other hosts
 	length       time.Duration // the length of a run
 	keys         int
 	dim          int           // elements of a vector
@@ -67,6 +72,7 @@ func run(args []string) error {
 	flags.StringVar(&o.peers, "peers", "", "paths of other Redis or Valkey servers, separated by commas; throughput compares with the fastest")
 	flags.StringVar(&o.redisVersion, "redis-version", "", "the parameter redis-version of redraft, if not the default")
 	flags.IntVar(&o.rounds, "rounds", 3, "runs of each workload on each system, in turn; results are medians")
+	flags.IntVar(&o.threads, "threads", 1, "threads that send the load of throughput")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
 	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values, or documents;\n"+
 		"0: 100000 for throughput, changes, tokens and documents, 300000 for ranking and index-recovery, 10000000 for sizes, 1000000 otherwise")
@@ -75,7 +81,8 @@ func run(args []string) error {
 	flags.Usage = func() {
 		fmt.Fprint(os.Stderr, usage)
 		flags.PrintDefaults()
-		fmt.Fprintf(os.Stderr, "\nsystems, which can name a binary (redraft=/path/to/redraft):\n%s\nworkloads:\n%s", listSystems(), listWorkloads())
+		fmt.Fprintf(os.Stderr, "\nsystems, which can name a binary (redraft=/path/to/redraft):\n%s\n%s\nworkloads:\n%s",
+			listSystems(), remoteHelp, listWorkloads())
 	}
 	err := flags.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {
@@ -87,6 +94,14 @@ func run(args []string) error {
 	if flags.NArg() < 2 {
 		return errors.New("what to measure, and on which system? bench -help lists both")
 	}
+	if o.rounds < 1 || o.threads < 1 {
+		return errors.New("-rounds and -threads must be at least 1")
+	}
+	names := strings.Split(flags.Arg(1), ",")
+	if slices.ContainsFunc(names, isRemote) && (flags.Arg(0) != "throughput" || o.rtt > 0) {
+		return errors.New("servers on other hosts can be measured only with throughput, and without -rtt")
+	}
+	o.password = os.Getenv(passwordVariable)
 	dir, err := os.MkdirTemp("", "redraft-bench-")
 	if err != nil {
 		return err
@@ -100,7 +115,7 @@ func run(args []string) error {
 	if o.keys == 0 {
 		o.keys = defaultKeys(flags.Arg(0))
 	}
-	return dispatch(&o, flags.Arg(0), strings.Split(flags.Arg(1), ","), flags.Args()[2:])
+	return dispatch(&o, flags.Arg(0), names, flags.Args()[2:])
 }
 
 func defaultKeys(what string) int {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,16 +22,18 @@ func measurePipe(o *options, w workload, c *cluster) (sample, error) {
 	host, port, _ := net.SplitHostPort(c.nodes[0].Addr)
 	cmd := exec.Command("redis-cli", "-h", host, "-p", port, "--pipe")
 	cmd.Stdin = bytes.NewReader(input)
-	used := c.cpuTime()
-	usedFirst := cpuTimeOf(c.nodes[0])
-	began := time.Now()
-	if out, err := cmd.CombinedOutput(); err != nil { // redis-cli also fails after an error reply
-		return sample{}, fmt.Errorf("redis-cli --pipe: %w: %.200s", err, out)
+	if c.password == "" { // the variable may be set for another system
+		cmd.Env = slices.DeleteFunc(cmd.Environ(), func(v string) bool { return strings.HasPrefix(v, passwordVariable+"=") })
 	}
-	commands := float64(o.keys)
-	return sample{
-		rate:     commands / time.Since(began).Seconds(),
-		cpu:      float64((c.cpuTime() - used).Microseconds()) / commands,
-		cpuFirst: float64((cpuTimeOf(c.nodes[0]) - usedFirst).Microseconds()) / commands,
-	}, nil
+	var s sample
+	used, err := c.cpuTimeDuring(func() error {
+		began := time.Now()
+		if out, err := cmd.CombinedOutput(); err != nil { // redis-cli also fails after an error reply
+			return fmt.Errorf("redis-cli --pipe: %w: %.200s", err, out)
+		}
+		s.rate = float64(o.keys) / time.Since(began).Seconds()
+		return nil
+	})
+	s.cpu, s.cpuFirst = used.perCommand(float64(o.keys))
+	return s, err
 }

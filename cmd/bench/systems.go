@@ -39,6 +39,15 @@ func systems() []system {
 	}
 }
 
+func systemNamed(name string) (system, error) {
+	for _, s := range systems() {
+		if s.name == name {
+			return s, nil
+		}
+	}
+	return system{}, fmt.Errorf("there is no system %q; bench -help lists them", name)
+}
+
 func listSystems() string {
 	var b strings.Builder
 	for _, s := range systems() {
@@ -50,13 +59,14 @@ func listSystems() string {
 // cluster is a running system.
 type cluster struct {
 	system
-	label   string // as the user has named it
-	binary  string
-	flags   []string // more flags for redraft
-	dir     string
-	nodes   []*node.Node        // the first node is the initial leader
-	keysAt  map[string][]int32  // see load.Options.KeysAt; nil unless the system is spread
-	leaders [slots.Count]string // the address of each slot's leader, if the system is spread
+	label    string // as the user has named it, but with one address at most
+	binary   string
+	flags    []string // more flags for redraft
+	dir      string
+	password string
+	nodes    []*node.Node        // the first node is the initial leader
+	keysAt   map[string][]int32  // see load.Options.KeysAt; nil unless the system is spread
+	leaders  [slots.Count]string // the address of each slot's leader, if the system is spread
 
 	rtt     time.Duration  // added to each round trip between two nodes
 	proxies []net.Listener // the proxies that add rtt
@@ -65,15 +75,12 @@ type cluster struct {
 // newCluster returns a cluster with a directory and no nodes. label names its system, as on the command line.
 func newCluster(o *options, label string) (*cluster, error) {
 	name, binary, namesBinary := strings.Cut(label, "=")
-	c := &cluster{label: label, binary: binary, rtt: o.rtt}
-	for _, s := range systems() {
-		if s.name == name {
-			c.system = s
-		}
+	s, err := systemNamed(name)
+	if err != nil {
+		return nil, err
 	}
+	c := &cluster{system: s, label: label, binary: binary, rtt: o.rtt}
 	switch {
-	case c.name == "":
-		return nil, fmt.Errorf("there is no system %q; bench -help lists them", name)
 	case namesBinary: // keep the binary from the label
 	case c.redis != nil:
 		c.binary = "redis-server"
@@ -83,13 +90,34 @@ func newCluster(o *options, label string) (*cluster, error) {
 	if o.redisVersion != "" {
 		c.flags = []string{"--redis-version", o.redisVersion}
 	}
-	dir, err := os.MkdirTemp(o.dir, c.name)
-	c.dir = dir
+	c.dir, err = os.MkdirTemp(o.dir, c.name)
 	return c, err
 }
 
 // start starts a system, named as on the command line, waits until it serves clients, and writes options.keys keys to it.
 func start(o *options, label string) (*cluster, error) {
+	open := startEmpty
+	if isRemote(label) {
+		open = attach
+	}
+	c, err := open(o, label)
+	if err != nil || o.keys == 0 {
+		return c, err
+	}
+	r, err := load.Run(load.Options{Addrs: []string{c.nodes[0].Addr}, Password: c.password, Connections: 10, Pipeline: 64,
+		Mix: []load.Share{{Command: load.Set, Weight: 1}}, Keys: o.keys, ValueSize: valueSize, Fill: true})
+	if err == nil && len(r.Errors) > 0 {
+		err = fmt.Errorf("writing the keys has failed: %v", r.Errors)
+	}
+	if err != nil {
+		c.stop()
+		return nil, err
+	}
+	return c, nil
+}
+
+// startEmpty starts a system on this machine, and waits until it serves clients.
+func startEmpty(o *options, label string) (*cluster, error) {
 	c, err := newCluster(o, label)
 	if err != nil {
 		return nil, err
@@ -105,15 +133,6 @@ func start(o *options, label string) (*cluster, error) {
 			c.stop()
 			return nil, err
 		}
-	}
-	if o.keys == 0 {
-		return c, nil
-	}
-	_, err = load.Run(load.Options{Addrs: []string{c.nodes[0].Addr}, Connections: 10, Pipeline: 64, Mix: []load.Share{{Command: load.Set, Weight: 1}},
-		Keys: o.keys, ValueSize: valueSize, Fill: true})
-	if err != nil {
-		c.stop()
-		return nil, err
 	}
 	return c, nil
 }
@@ -238,23 +257,4 @@ func (c *cluster) leader() (*node.Node, error) {
 		}
 	}
 	return nil, errors.New("no node is a master")
-}
-
-// cpuTime returns the CPU time, user and system, that the nodes have used.
-func (c *cluster) cpuTime() time.Duration { return cpuTimeOf(c.nodes...) }
-
-func cpuTimeOf(nodes ...*node.Node) time.Duration {
-	const ticksPerSecond = 100 // sysconf(_SC_CLK_TCK) on Linux
-	var ticks int64
-	for _, n := range nodes {
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.PID()))
-		_, rest, _ := strings.Cut(string(stat), ") ")
-		if fields := strings.Fields(rest); len(fields) > 12 {
-			for _, f := range fields[11:13] { // utime and stime, see proc(5)
-				t, _ := strconv.ParseInt(f, 10, 64)
-				ticks += t
-			}
-		}
-	}
-	return time.Duration(ticks) * time.Second / ticksPerSecond
 }

@@ -118,6 +118,9 @@ func throughput(o *options, names, chosen []string) error {
 	if err != nil {
 		return err
 	}
+	for i, c := range clusters {
+		names[i] = c.label
+	}
 	width := labelWidth(names)
 	printHeading(width)
 	for _, w := range list {
@@ -138,7 +141,8 @@ func throughput(o *options, names, chosen []string) error {
 // loadOn returns the options that run the workload on a cluster.
 func (w workload) loadOn(o *options, c *cluster) load.Options {
 	l := load.Options{Addrs: c.addrs(), Connections: w.connections, Pipeline: w.pipeline, Mix: w.mix, Keys: o.keys,
-		ValueSize: w.valueSize, Duration: o.length, Replicas: c.replicas, KeysAt: c.keysAt, InTurn: w.traits&inTurn != 0}
+		ValueSize: w.valueSize, Duration: o.length, Replicas: c.replicas, KeysAt: c.keysAt, InTurn: w.traits&inTurn != 0,
+		Password: c.password, Threads: o.threads}
 	if w.traits&shared != 0 {
 		l.Outstanding = threadsPerConn
 	}
@@ -165,20 +169,22 @@ func measure(o *options, w workload, c *cluster) (sample, error) {
 }
 
 func measureLoad(o *options, c *cluster, l load.Options) (sample, error) {
-	cpuBefore := c.cpuTime()
-	cpuFirstBefore := cpuTimeOf(c.nodes[0])
-	r, err := load.Run(l)
+	var r *load.Result
+	var ended time.Time
+	used, err := c.cpuTimeDuring(func() (err error) {
+		r, err = load.Run(l)
+		ended = time.Now()
+		return err
+	})
 	if err != nil {
 		return sample{}, err
 	}
 	s := sample{rate: r.Rate(), p50: time.Duration(r.Latency.Percentile(50)), p99: time.Duration(r.Latency.Percentile(99))}
 	s.total = r.Total
-	s.ended = time.Now()
+	s.ended = ended
 	s.errors = r.Errors
 	if r.Commands > 0 {
-		commands := r.Rate() * (load.WarmUp + o.length).Seconds()
-		s.cpu = float64((c.cpuTime() - cpuBefore).Microseconds()) / commands
-		s.cpuFirst = float64((cpuTimeOf(c.nodes[0]) - cpuFirstBefore).Microseconds()) / commands
+		s.cpu, s.cpuFirst = used.perCommand(r.Rate() * (load.WarmUp + o.length).Seconds())
 	}
 	return s, nil
 }

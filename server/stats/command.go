@@ -9,11 +9,14 @@ type Command struct {
 	Rejected atomic.Uint64 // calls refused before execution; not included in Calls
 	Failed   atomic.Uint64 // calls that returned an error
 
-	histogram atomic.Pointer[Histogram] // nil until AddDuration is called
+	histogram atomic.Pointer[Histogram] // nil until a duration is added
 }
 
 // AddDuration adds the execution time of a call to the histogram.
-func (c *Command) AddDuration(ns int64) {
+func (c *Command) AddDuration(ns int64) { c.AddDurations(1, ns) }
+
+// AddDurations adds calls that each took ns to the histogram.
+func (c *Command) AddDurations(calls int, ns int64) {
 	h := c.histogram.Load()
 	if h == nil {
 		c.histogram.CompareAndSwap(nil, &Histogram{})
@@ -22,7 +25,7 @@ func (c *Command) AddDuration(ns int64) {
 			return // Reset was called in between
 		}
 	}
-	h.Add(ns)
+	h.counts[bucketOf(ns)].Add(uint64(calls))
 }
 
 // Durations returns the distribution of the execution times, or nil if there are none.

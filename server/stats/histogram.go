@@ -57,6 +57,14 @@ func (h *Histogram) Snapshot() *Distribution {
 	return d
 }
 
+// Merge adds the durations of other to d.
+func (d *Distribution) Merge(other *Distribution) {
+	d.Total += other.Total
+	for i, n := range other.counts {
+		d.counts[i] += n
+	}
+}
+
 // Cumulative returns pairs for LATENCY HISTOGRAM: an upper bound in µs, and the number of samples up to it. Each bound is about twice the
 // previous one. A bound is omitted if it adds no samples.
 func (d *Distribution) Cumulative() iter.Seq2[int64, uint64] {

@@ -1,6 +1,6 @@
 // Package load sends requests to Redis servers and measures their throughput and latency.
 //
-// One thread drives all connections with epoll, so that most of the CPU time is left to the servers, which run on the same machine. Each
+// By default one thread drives all connections with epoll, so that most of the CPU time is left to servers on the same machine. Each
 // connection works in a closed loop: it sends a batch of commands, waits for all replies, and sends the next batch. The latency of each
 // command is the time that its whole batch took. With [Options.Outstanding], the batches of a connection overlap.
 package load
@@ -24,6 +24,9 @@ type Options struct {
 	Duration    time.Duration // how long to measure, after a warm-up of 0.3 s
 	Replicas    int           // if not 0, each batch with a write ends with WAIT for this many replicas
 	While       func() error  // if not nil, it is called after the warm-up, and the run lasts until it returns; Duration is not used
+
+	Password string // if not empty, each connection begins with AUTH
+	Threads  int    // how many threads share the connections; 0 means 1. With Fill, one thread is used
 
 	// KeysAt, if not nil, maps each address to the numbers of the keys that its connections use.
 	KeysAt map[string][]int32

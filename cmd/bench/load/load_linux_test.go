@@ -94,6 +94,24 @@ func TestFillWritesEachKeyOnce(t *testing.T) {
 	}
 }
 
+// TestThreads: each connection logs in once, and the results of all threads add up.
+func TestThreads(t *testing.T) {
+	t.Parallel()
+	addr, seen := listen(t, map[string]string{"AUTH": "+OK\r\n", "GET": "-ERR no\r\n"})
+	r, err := Run(Options{Addrs: []string{addr}, Password: "secret", Threads: 3, Connections: 5, Pipeline: 1, Mix: []Share{{Get, 1}}, Keys: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	counts := map[string]int{}
+	for len(seen) > 0 {
+		counts[<-seen]++
+	}
+	gets := counts["GET "+Key(0)]
+	if full := gets+5 == cap(seen); counts["AUTH secret"] != 5 || gets == 0 || (r.Errors["ERR no"] != gets && !full) {
+		t.Errorf("the server has got %v, and the errors are %v", counts, r.Errors)
+	}
+}
+
 // TestTokensAreNew: a repeated token, even from an earlier run, would not be a write.
 func TestTokensAreNew(t *testing.T) {
 	t.Parallel()

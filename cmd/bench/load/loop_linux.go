@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net"
 	"runtime"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// loop is the event loop of a load.
+// loop is the event loop of one thread of a load.
 type loop struct {
 	o           *Options
 	requests    *requests
@@ -24,8 +24,8 @@ type loop struct {
 	left        int                   // keys that remain to be written, if o.Fill is set
 
 	measureFrom, end time.Time
-	stop             atomic.Bool // Options.While has returned
-	succeeded, total int         // see Result.Commands and Result.Total
+	stop             *atomic.Bool // Options.While has returned
+	succeeded, total int          // see Result.Commands and Result.Total
 	latency          stats.Histogram
 	errors           map[string]int
 }
@@ -57,46 +57,65 @@ type awaitedReply struct {
 
 // run implements Run, which has validated the options.
 func run(o Options) (*Result, error) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	l, err := newLoop(o)
-	if err != nil {
-		return nil, err
-	}
-	defer l.close()
-	started := time.Now()
-	l.measureFrom, l.end = started.Add(WarmUp), started.Add(WarmUp+o.Duration)
+	o.Threads = min(max(1, o.Threads), o.Connections)
 	if o.Fill {
-		l.measureFrom = started
-		l.end = started.Add(time.Hour)
+		o.Threads = 1
 	}
-	finished := make(chan error, 1)
-	if o.While == nil {
-		finished <- nil
-	} else {
-		l.end = started.Add(time.Hour)
-		time.AfterFunc(WarmUp, func() {
-			finished <- o.While()
-			l.stop.Store(true)
-		})
+	var loops []*loop
+	var stop atomic.Bool
+	for thread := range o.Threads {
+		l, err := newLoop(&o, thread, &stop)
+		if err != nil {
+			return nil, err
+		}
+		defer l.close()
+		loops = append(loops, l)
 	}
-	if err := errors.Join(l.run(), <-finished); err != nil {
+	started := time.Now()
+	var running sync.WaitGroup
+	errs := make([]error, len(loops)+1)
+	for i, l := range loops {
+		running.Go(func() { errs[i] = l.run(started) })
+	}
+	if o.While != nil {
+		time.Sleep(WarmUp)
+		errs[len(loops)] = o.While()
+		stop.Store(true)
+	}
+	running.Wait()
+	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("load: %w", err)
 	}
-	r := &Result{Commands: l.succeeded, Duration: l.end.Sub(l.measureFrom), Latency: l.latency.Snapshot(), Errors: l.errors, Total: l.total}
+	r := &Result{Latency: &stats.Distribution{}, Errors: map[string]int{}}
+	for _, l := range loops {
+		l.addTo(r)
+	}
 	if o.Fill {
 		r.Duration = time.Since(started)
 	}
 	return r, nil
 }
 
-func newLoop(o Options) (*loop, error) {
+// addTo adds what the loop has measured to a result.
+func (l *loop) addTo(r *Result) {
+	r.Commands += l.succeeded
+	r.Total += l.total
+	r.Duration = max(r.Duration, l.end.Sub(l.measureFrom))
+	r.Latency.Merge(l.latency.Snapshot())
+	for text, n := range l.errors {
+		r.Errors[text] += n
+	}
+}
+
+// newLoop opens the connections of a thread.
+func newLoop(o *Options, thread int, stop *atomic.Bool) (*loop, error) {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, err
 	}
-	l := &loop{o: &o, requests: newRequests(&o), epoll: epoll, connections: map[int32]*connection{}, left: o.Keys, errors: map[string]int{}}
-	for i := range o.Connections {
+	l := &loop{o: o, requests: newRequests(o), epoll: epoll, connections: map[int32]*connection{}, left: o.Keys, stop: stop,
+		errors: map[string]int{}}
+	for i := thread; i < o.Connections; i += o.Threads {
 		if err := l.connect(i, o.Addrs[i%len(o.Addrs)]); err != nil {
 			l.close()
 			return nil, err
@@ -106,24 +125,11 @@ func newLoop(o Options) (*loop, error) {
 }
 
 func (l *loop) connect(index int, addr string) error {
-	a, err := net.ResolveTCPAddr("tcp4", addr)
+	fd, err := dial(addr, l.o.Password)
 	if err != nil {
-		return err
-	}
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return err
-	}
-	l.connections[int32(fd)] = &connection{fd: fd, index: index, addr: addr}
-	if err := unix.Connect(fd, &unix.SockaddrInet4{Port: a.Port, Addr: [4]byte(a.IP.To4())}); err != nil {
 		return fmt.Errorf("connecting to %s: %w", addr, err)
 	}
-	if err := unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1); err != nil {
-		return err
-	}
-	if err := unix.SetNonblock(fd, true); err != nil {
-		return err
-	}
+	l.connections[int32(fd)] = &connection{fd: fd, index: index, addr: addr}
 	return unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(fd)})
 }
 
@@ -140,7 +146,16 @@ func (l *loop) disconnect(c *connection) {
 }
 
 // run sends batches and reads replies until the end of the run.
-func (l *loop) run() error {
+func (l *loop) run(started time.Time) error {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	l.measureFrom, l.end = started.Add(WarmUp), started.Add(WarmUp+l.o.Duration)
+	if l.o.Fill {
+		l.measureFrom = started
+	}
+	if l.o.Fill || l.o.While != nil {
+		l.end = started.Add(time.Hour)
+	}
 	for _, c := range l.connections {
 		if err := l.refill(c, time.Now()); err != nil {
 			return err

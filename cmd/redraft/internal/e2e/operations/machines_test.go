@@ -73,6 +73,26 @@ func newMachineNode(t *harness.T, m *machine, command string) *harness.Node {
 	return &harness.Node{T: t, Name: name, Args: args, On: m, Addr: net.JoinHostPort(m.host(), "6379"), Log: filepath.Join(dir, "log")}
 }
 
+// startOnMachines starts a cluster with the password PASSWORD, and waits until all nodes vote and serve clients.
+func startOnMachines(t *harness.T, machines []*machine) (nodes []*harness.Node) {
+	for i, m := range machines {
+		command := "redraft --dir data --cluster-secret-file secret --requirepass PASSWORD --bind " + m.host()
+		if i > 0 {
+			command += " --join " + nodes[0].Addr
+		}
+		p := newMachineNode(t, m, command)
+		if err := os.WriteFile(filepath.Join(filepath.Dir(p.Log), "secret"), []byte("secret"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		nodes = append(nodes, p.Start())
+	}
+	redistest.Eventually(t, "all nodes to get a vote", nodes[0].LogsTimes("has been given a vote", len(nodes)-1))
+	for _, p := range nodes {
+		redistest.Eventually(t, p.Name+" to be ready", p.Logs("ready for clients"))
+	}
+	return nodes
+}
+
 // TestSeveralMachines uses the flags of docs/tutorial.md on three machines, once as they are, and once without a password, so that
 // protected mode refuses clients from other machines. The nodes that join are started first: they have to wait. No node may log an
 // error.
@@ -155,22 +175,7 @@ func testNewAddresses(t *harness.T) {
 		t.Fatalf("the section has the commands %q, want 3", commands)
 	}
 	machines := newMachines(t, 6)
-	var nodes []*harness.Node
-	for i, m := range machines[:3] {
-		command := "redraft --dir data --cluster-secret-file secret --requirepass PASSWORD --bind " + m.host()
-		if i > 0 {
-			command += " --join " + nodes[0].Addr
-		}
-		p := newMachineNode(t, m, command)
-		if err := os.WriteFile(filepath.Join(filepath.Dir(p.Log), "secret"), []byte("secret"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		nodes = append(nodes, p.Start())
-	}
-	redistest.Eventually(t, "two nodes to get a vote", nodes[0].LogsTimes("has been given a vote", 2))
-	for _, p := range nodes {
-		redistest.Eventually(t, p.Name+" to be ready", p.Logs("ready for clients"))
-	}
+	nodes := startOnMachines(t, machines[:3])
 	if answer, err := nodes[0].Authorized("SET", "a", "1"); err != nil {
 		t.Fatal(answer, err)
 	}
