@@ -14,7 +14,7 @@ const (
 	garbagePercent  = 12       // of the live heap
 	// startPercent replaces garbagePercent until the node is ready. Most of what it allocates until then is data, so collections free little,
 	// but they take half of the CPU time. The percentage stays within the headroom that docs/memory.md recommends.
-	startPercent = 40
+	startPercent = 25
 	maxGCPercent = 1600 // for a nearly empty heap
 )
 

@@ -80,3 +80,19 @@ func FuzzLoad(f *testing.F) {
 		x.reloaded().expect("*=>[KNN 5 @v $origin]", "b")
 	})
 }
+
+// FuzzCache checks that no cache makes a load panic. The content of a cache is trusted once its checksum is right.
+func FuzzCache(f *testing.F) {
+	separator := []byte("||")
+	f.Add(bytes.Join(halfBuilt(f).cachePieces(), separator))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		x := halfBuilt(t)
+		cache := NewCache(x.def)
+		for piece := range bytes.SplitSeq(data, separator) {
+			if !cache.Add(piece) {
+				return
+			}
+		}
+		_, _ = Load(x.def, x.db, x.pieces(), cache)
+	})
+}
