@@ -69,24 +69,24 @@ func (s *Server) port() int {
 
 // acceptFrom accepts clients until the listener is closed, and starts a session for each.
 func (s *Server) acceptFrom(listener listen.Listener) {
-	s.acceptEach(listener, s.limits.connOptions(), func(conn *resp.Conn) {
+	s.acceptEach(listener, func(conn net.Conn) {
 		s.node.Stats.Connections.Add(1)
 		if s.hasRoomForClient() {
-			client := clientconn.New(conn)
+			client := clientconn.New(resp.NewConn(conn, s.limits.connOptions()))
 			client.Plain = listener.Plain
 			client.MaxReply = listener.MaxReply
 			s.sessions.Serve(client)
 			return
 		}
-		_, usesTLS := conn.Conn.(*clientconn.TLS)
-		s.rejectClient(conn.Conn, usesTLS)
+		_, usesTLS := conn.(*clientconn.TLS)
+		s.rejectClient(conn, usesTLS)
 	})
 }
 
 // acceptEach calls serve for each connection, until the listener is closed.
-func (s *Server) acceptEach(listener listen.Listener, options resp.Options, serve func(*resp.Conn)) {
+func (s *Server) acceptEach(listener listen.Listener, serve func(net.Conn)) {
 	defer panics.Catch(s.node.Fatal, nil)
-	l := resp.NewListener(&connections{listener, s}, options)
+	l := resp.NewListener(&connections{listener, s}, resp.Options{})
 	for {
 		conn, err := l.AcceptConn()
 		if errors.Is(err, net.ErrClosed) {
@@ -95,7 +95,7 @@ func (s *Server) acceptEach(listener listen.Listener, options resp.Options, serv
 		if err != nil {
 			continue // no busy loop: AcceptConn backs off after an error
 		}
-		serve(conn)
+		serve(conn.Conn)
 	}
 }
 
@@ -109,7 +109,7 @@ func (s *Server) rejectClient(conn net.Conn, usesTLS bool) {
 		if !usesTLS { // with TLS, sending the error would require a handshake while other clients wait
 			_ = conn.SetWriteDeadline(time.Now().Add(rejectTimeout))
 			n, _ := conn.Write(resp.AppendError(nil, errs.MaxClients))
-			s.node.Stats.NetOut.Add(int64(n))
+			s.limits.byteCounters().Sent.Add(int64(n))
 		}
 		_ = conn.Close()
 	}

@@ -7,8 +7,10 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"math"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -143,6 +145,29 @@ func BenchmarkServe(b *testing.B) {
 			for b.Loop() {
 				run()
 			}
+		})
+	}
+}
+
+// BenchmarkParallelReads has several clients for each CPU. Run it with -cpu 1,2,4 to see how reads scale, and with -mutexprofile to see
+// what they wait for.
+func BenchmarkParallelReads(b *testing.B) {
+	const clientsPerCPU = 8
+	for _, batch := range []int{1, 16} {
+		b.Run(fmt.Sprint("pipeline=", batch), func(b *testing.B) {
+			n := start(b)
+			clients := make(chan func(), clientsPerCPU*runtime.GOMAXPROCS(0))
+			for range cap(clients) {
+				clients <- n.dial().repeater("get key", batch)
+			}
+			b.SetParallelism(clientsPerCPU)
+			b.ResetTimer()
+			b.RunParallel(func(pb *testing.PB) {
+				run := <-clients
+				for pb.Next() {
+					run()
+				}
+			})
 		})
 	}
 }

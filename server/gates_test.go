@@ -300,3 +300,26 @@ func TestCommandLevel(t *testing.T) {
 		}
 	})
 }
+
+// TestGatesInARun: the later calls of a run skip some gates, but none that could refuse them.
+func TestGatesInARun(t *testing.T) {
+	t.Parallel()
+	c := start(t, "cluster-enabled", "yes").dial()
+	c.expect("acl setuser reader on nopass +get +auth ~a", "+OK")
+	for _, pipeline := range [][]struct{ line, want string }{
+		{{"get a", "nil"}, {"get a b", "-ERR wrong number of arguments"}, {"get a", "nil"}},
+		{{"exists a a", ":0"}, {"exists a b", "-CROSSSLOT"}, {"exists a a", ":0"}},
+		{{"get b", "nil"}, {"auth reader x", "+OK"}, {"get b", "-NOPERM"}, {"get a", "nil"}, {"get b", "-NOPERM"}},
+	} {
+		var lines []string
+		for _, step := range pipeline {
+			lines = append(lines, step.line)
+		}
+		c.send(lines...)
+		for _, step := range pipeline {
+			if got := c.read(); !strings.Contains(got, step.want) {
+				t.Errorf("%q in %q: got %s, want %s", step.line, lines, got, step.want)
+			}
+		}
+	}
+}

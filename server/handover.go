@@ -55,7 +55,7 @@ func (s *Server) Resume(h *Handover) {
 				k.Close()
 				continue
 			}
-			s.sessions.Resume(&k, &options)
+			s.sessions.Resume(&k, options)
 		}
 	})
 }

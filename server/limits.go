@@ -19,9 +19,15 @@ type clientLimits struct {
 	input     atomic.Pointer[resp.Limits] // shared by all connections
 }
 
-// connOptions returns the options of client connections.
-func (l *clientLimits) connOptions() resp.Options {
-	return resp.Options{Limits: &l.input, Received: &l.node.Stats.NetIn, Sent: &l.node.Stats.NetOut, OnClose: l.connClosed, NameLimits: true}
+// connOptions returns the options of a new client connection.
+func (l *clientLimits) connOptions() *resp.Options {
+	bytes := l.byteCounters()
+	return &resp.Options{Limits: &l.input, Received: &bytes.Received, Sent: &bytes.Sent, OnClose: l.connClosed, NameLimits: true}
+}
+
+// byteCounters returns the counters for the traffic of a new client connection.
+func (l *clientLimits) byteCounters() *core.ByteCounters {
+	return l.node.Stats.Traffic.Bytes.At(l.node.Stats.Connections.Load())
 }
 
 // update applies the parameters that limit the input of clients. Some of them are replicated, and can change without a CONFIG SET on this

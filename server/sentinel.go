@@ -10,7 +10,6 @@ import (
 	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/listen"
-	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/server/sentinel"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -61,8 +60,8 @@ func (s *Server) ListenSentinel() error {
 // acceptFrom accepts clients until the listener is closed. They use TLS if the node announces its tls-port.
 func (p *sentinelPort) acceptFrom(listener listen.Listener) {
 	s := p.srv
-	s.acceptEach(listener, resp.Options{}, func(accepted *resp.Conn) {
-		conn, certs := accepted.Conn, s.node.Settings.TLS.Current()
+	s.acceptEach(listener, func(accepted net.Conn) {
+		conn, certs := accepted, s.node.Settings.TLS.Current()
 		usesTLS := certs != nil && s.node.Config.AnnouncedPort() == s.node.Config.Int("tls-port")
 		switch {
 		case !s.hasRoomForClient():

@@ -219,6 +219,9 @@ func (q *queue) pop() *Conn {
 	q.first = c.next
 	c.next = nil
 	q.length--
+	if q.length == 0 {
+		q.last = nil // an idle worker must not keep a connection from being freed
+	}
 	return c
 }
 

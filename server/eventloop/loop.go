@@ -41,6 +41,7 @@ type Loop struct {
 	active   []*Worker // workers that are serving a share, and have not called HandOff
 	limit    int       // maximum length of active: one worker keeps the order, several are faster
 	idle     []*Worker
+	started  uint64      // workers so far
 	waking   int         // workers that have been woken, and are going to look for work
 	polling  bool        // a worker is polling, or there is no poller
 	round    int         // connections to hand out before the next poll; at first, all that were ready after the last poll
@@ -106,7 +107,8 @@ func (l *Loop) wakeWorkerIfNeeded() {
 		w.wake <- struct{}{}
 		return
 	}
-	w := &Worker{loop: l, wake: make(chan struct{}, 1)}
+	l.started++
+	w := &Worker{loop: l, number: l.started, wake: make(chan struct{}, 1)}
 	l.workers.Go(w.run)
 }
 

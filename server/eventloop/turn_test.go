@@ -20,12 +20,19 @@ func TestDefer(t *testing.T) {
 	a.Rearm(true)
 	b.Rearm(true)
 	l.beginRound()
+	l.watching = true // so that watch does not take the share away
 	w := &Worker{loop: l}
 	next := func() *Conn {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		w.deactivate()
-		return w.next()
+		c := w.nextTurn()
+		if c == nil {
+			l.mu.Lock()
+			w.deactivate()
+			w.takeShare()
+			l.mu.Unlock()
+			c = w.nextTurn()
+		}
+		c.worker = w
+		return c
 	}
 	if first, second := next().Defer(), next().Defer(); first != l.PollsSockets() || second != first {
 		t.Fatalf("Defer returned %v and %v", first, second)
@@ -39,6 +46,49 @@ func TestDefer(t *testing.T) {
 	a.Rearm(false)
 	if next() != a || a.Defer() {
 		t.Error("want another turn, which is not deferred because it is alone")
+	}
+}
+
+// TestHandOffReturnsTheShare: the connections that a worker has taken, but not served yet, go to the next worker. They keep their order, and
+// the deferred turns stay behind them. The test takes the place of both workers.
+func TestHandOffReturnsTheShare(t *testing.T) {
+	p, err := newPoller()
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := NewPortable()
+	defer l.Close()
+	l.poller, l.waking, l.processors = p, 1, 1
+	if !l.PollsSockets() {
+		return // a share is then a single connection
+	}
+	var conns []*Conn
+	for range 4 {
+		c := l.Add(nil)
+		c.Rearm(true)
+		conns = append(conns, c)
+	}
+	l.beginRound()
+	withShare := func() *Worker {
+		w := &Worker{loop: l}
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		w.takeShare()
+		return w
+	}
+	l.watching = true // so that watch does not take the share away
+	first := withShare()
+	if !first.postpone(first.nextTurn()) || first.nextTurn() != conns[1] {
+		t.Fatal("the worker has not got all connections")
+	}
+	first.HandOff()
+	if first.nextTurn() != nil {
+		t.Error("the worker has kept a connection")
+	}
+	second := withShare()
+	got := []*Conn{second.nextTurn(), second.nextTurn(), second.nextTurn(), second.nextTurn()}
+	if want := []*Conn{conns[2], conns[3], conns[0], nil}; !slices.Equal(got, want) {
+		t.Errorf("the next worker serves %v, want %v", got, want)
 	}
 }
 

@@ -10,16 +10,20 @@ import (
 // It takes a share of the ready connections at once, and serves all their turns before it returns to the loop. So the loop's mutex is
 // taken once for a share instead of several times for each request, and a connection stays on one CPU from its request to its reply.
 type Worker struct {
-	loop  *Loop
-	wake  chan struct{} // receives a value when the worker is woken
-	input bool          // see HasInput
-	seen  uint64        // the value of turn at the last call of watch; guarded by the mutex of the loop
+	loop   *Loop
+	number uint64
+	wake   chan struct{} // receives a value when the worker is woken
+	input  bool          // see HasInput
+	seen   uint64        // the value of turn at the last call of watch; guarded by the mutex of the loop
 
 	mu       sync.Mutex // locked after the mutex of the loop
 	ready    queue      // the connections of the share whose turns have not begun
 	deferred queue      // those that continue their turns afterwards
 	turn     uint64     // counts the turns that this worker has served
 }
+
+// Number returns a number that tells the workers of a loop apart. They are numbered in the order in which they were started.
+func (w *Worker) Number() uint64 { return w.number }
 
 // HasInput reports whether something may have arrived on the connection between the start of its last turn and the start of this one.
 func (w *Worker) HasInput() bool { return w.input }

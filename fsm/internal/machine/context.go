@@ -27,6 +27,7 @@ type Context struct {
 	Abandoned   bool        // see Call.Abandoned
 	Unheld      bool        // see Call.IgnoresHolds
 
+	number     uint64       // tells the contexts of a machine apart; see lookups
 	caller     *Context     // the context of the script that calls the command, or nil
 	reader     reader       // for Read
 	follower   *call.Reader // receives what the command wants to wait for; nil if it must not wait
@@ -35,7 +36,7 @@ type Context struct {
 
 // NewContext returns a context for commands on the machine.
 func (m *Machine) NewContext() *Context {
-	ctx := &Context{Machine: m}
+	ctx := &Context{Machine: m, number: m.counters.contexts.Add(1)}
 	ctx.Host = host{ctx}
 	return ctx
 }

@@ -27,7 +27,11 @@ type Machine struct {
 	prefetchKeys []func(item, firstArg []byte) []byte // their PrefetchKey hooks
 	tickets      TicketKeeper                         // see Hooks.Tickets; may be nil
 
-	mu         sync.RWMutex
+	// Every read writes to mu. The padding keeps it apart from the fields that reads on other CPUs only load.
+	_  [cacheLine]byte
+	mu sync.RWMutex
+	_  [cacheLine]byte
+
 	freezing   sync.Mutex   // serializes the readers that take a view; locked after mu
 	entryWaits atomic.Int32 // callers of lockForEntry that are waiting for mu
 

@@ -66,7 +66,7 @@ func (ctx *Context) runTravelling(handler call.Handler, size int) (completed boo
 	if p.stopped {
 		RefuseSlot(ctx.Out)
 	} else if IsReportedHere(ctx.Out) {
-		m.counters.addLookups(&ctx.Result)
+		m.counters.addLookups(ctx)
 	}
 	return completed
 }

@@ -105,7 +105,7 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 			break
 		}
 	}
-	m.counters.addLookups(&ctx.Result)
+	m.counters.addLookups(ctx)
 	ctx.End()
 	return answered, refused
 }

@@ -3,7 +3,6 @@ package machine
 import (
 	"sync/atomic"
 
-	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/state"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
@@ -47,8 +46,9 @@ type IndexStats struct {
 
 // counters are this node's statistics. Reads update the atomic ones; the write lock guards the others.
 type counters struct {
-	hits, misses  atomic.Uint64
+	lookups       [lookupStripes]lookups
 	changes       atomic.Uint64 // writes since the last snapshot
+	contexts      atomic.Uint64 // contexts that were created
 	payloadChecks atomic.Uint64 // payloads that RESTORE has validated
 
 	loaded    uint64 // keys of the snapshot that was restored last
@@ -61,12 +61,25 @@ type counters struct {
 	expireNanos             uint64
 }
 
-func (c *counters) addLookups(r *call.Result) {
-	if r.Hits > 0 {
-		c.hits.Add(r.Hits)
+const (
+	lookupStripes = 16
+	cacheLine     = 128 // bytes; some CPUs fetch two lines of 64 bytes together
+)
+
+// lookups counts the lookups of some contexts. Reads on different CPUs use different contexts, so they rarely write to the same cache line.
+type lookups struct {
+	hits, misses atomic.Uint64
+	_            [cacheLine]byte
+}
+
+// addLookups counts the lookups in the result of a context.
+func (c *counters) addLookups(ctx *Context) {
+	own := &c.lookups[ctx.number%lookupStripes]
+	if ctx.Result.Hits > 0 {
+		own.hits.Add(ctx.Result.Hits)
 	}
-	if r.Misses > 0 {
-		c.misses.Add(r.Misses)
+	if ctx.Result.Misses > 0 {
+		own.misses.Add(ctx.Result.Misses)
 	}
 }
 
@@ -80,8 +93,6 @@ func (m *Machine) Stats() Stats {
 	st, c := m.state, &m.counters
 	s := Stats{
 		Databases:           st.DatabaseStats(),
-		Hits:                c.hits.Load(),
-		Misses:              c.misses.Load(),
 		Expired:             st.Expired,
 		ExpiredActive:       c.keysExpiredActively,
 		Evicted:             st.Evicted,
@@ -93,6 +104,10 @@ func (m *Machine) Stats() Stats {
 		PayloadChecks:       c.payloadChecks.Load(),
 		ExpiredFields:       c.fieldsExpiredActively + c.fieldsExpiredByCommands,
 		ExpiredFieldsActive: c.fieldsExpiredActively,
+	}
+	for i := range c.lookups {
+		s.Hits += c.lookups[i].hits.Load()
+		s.Misses += c.lookups[i].misses.Load()
 	}
 	st.MeasureMemory(&s.Memory)
 	if v := m.saving.view; v != nil {

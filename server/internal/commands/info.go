@@ -3,7 +3,6 @@ package commands
 import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/server/stats"
 )
 
 // Route says where a command runs.
@@ -25,7 +24,7 @@ type Info struct {
 	Route Route
 	Name  string // the full name
 	Index int    // commands are numbered from 0, so that other packages can keep their data about them in a slice
-	Stats stats.Command
+	Stats Stats
 
 	IndexHooks *fsm.IndexHooks // nil unless the command names a search index
 	// MayHaveObstacle is false if Obstacle always returns command.NoObstacle, as it does for nearly all commands.

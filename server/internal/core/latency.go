@@ -9,10 +9,10 @@ import (
 	"github.com/redraftdb/redraft/server/internal/commands"
 )
 
-// AddDuration adds an execution time to the command's histogram, if latency-tracking is on.
-func (c *Stats) AddDuration(e *commands.Info, ns int64) {
+// AddDurations adds calls that each took ns to the command's histogram, if latency-tracking is on.
+func (c *Stats) AddDurations(e *commands.Info, calls int, ns int64) {
 	if c.TracksLatency.Load() {
-		e.Stats.AddDuration(ns)
+		e.Stats.Shared.AddDurations(calls, ns)
 	}
 }
 

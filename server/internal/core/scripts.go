@@ -42,11 +42,11 @@ func (n *Node) CountCall(spec *command.Spec, rejected bool, problem string) {
 	switch {
 	case e == nil:
 	case rejected:
-		e.Stats.Rejected.Add(1)
+		e.Stats.Shared.Rejected.Add(1)
 	default:
-		e.Stats.Calls.Add(1)
+		e.Stats.Shared.Calls.Add(1)
 		if problem != "" {
-			e.Stats.Failed.Add(1)
+			e.Stats.Shared.Failed.Add(1)
 		}
 	}
 }

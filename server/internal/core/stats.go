@@ -19,11 +19,7 @@ type Stats struct {
 	Connections    atomic.Uint64
 	Rejected       atomic.Uint64 // connections over maxclients
 	Evicted        atomic.Uint64 // connections closed because of maxmemory-clients
-	Commands       atomic.Uint64
-	NetIn          atomic.Int64
-	NetOut         atomic.Int64
-	Reads          atomic.Uint64 // batches of commands
-	Writes         atomic.Uint64 // writes of replies to sockets
+	Traffic        Traffic
 	Errors         stats.Errors
 	Refusals       Refusals
 	Unshardable    Unshardable
@@ -79,11 +75,10 @@ func (c *Stats) SinceReset(current fsm.Stats) fsm.Stats {
 func (c *Stats) Reset(table []*commands.Info, machine fsm.Stats) {
 	c.MachineAtReset.Store(&machine)
 	c.Peak.Bytes.Store(0)
-	for _, n := range []*atomic.Uint64{&c.Connections, &c.Rejected, &c.Evicted, &c.Commands, &c.Reads, &c.Writes, &c.Shrunk, &c.Expanded} {
+	for _, n := range []*atomic.Uint64{&c.Connections, &c.Rejected, &c.Evicted, &c.Shrunk, &c.Expanded} {
 		n.Store(0)
 	}
-	c.NetIn.Store(0)
-	c.NetOut.Store(0)
+	c.Traffic.reset()
 	c.Errors.Reset()
 	c.Costs.Slots.Reset()
 	c.Refusals.reset()

@@ -96,13 +96,13 @@ func replID(id string) string {
 
 func commandstatsLines(v *view, line func(name, value string)) {
 	for _, e := range v.reporter.Node.Commands.All {
-		calls := e.Stats.Calls.Load()
-		rejected := e.Stats.Rejected.Load()
-		failed := e.Stats.Failed.Load()
+		calls, took := e.Stats.Calls()
+		rejected := e.Stats.Shared.Rejected.Load()
+		failed := e.Stats.Shared.Failed.Load()
 		if calls == 0 && rejected == 0 && failed == 0 {
 			continue
 		}
-		usec := e.Stats.Nanos.Load() / 1000
+		usec := took.Microseconds()
 		perCall := 0.0
 		if calls > 0 {
 			perCall = float64(usec) / float64(calls)
@@ -130,7 +130,7 @@ func latencystatsLines(v *view, line func(name, value string)) {
 		return
 	}
 	for _, e := range v.reporter.Node.Commands.All {
-		d := e.Stats.Durations()
+		d := e.Stats.Shared.Durations()
 		if d == nil {
 			continue
 		}

@@ -118,7 +118,7 @@ func (lt *Latency) latencyHistogram(_ session.Caller, args [][]byte, out reply.S
 	}
 	var list []shown
 	add := func(e *commands.Info) {
-		if d := e.Stats.Durations(); d != nil && d.Total > 0 {
+		if d := e.Stats.Shared.Durations(); d != nil && d.Total > 0 {
 			list = append(list, shown{e.Name, d})
 		}
 	}

@@ -70,12 +70,13 @@ type CommandFigures struct {
 // does not lock any machine.
 func (rep *Reporter) Figures(machineFigures MachineFigures) Figures {
 	memory := rep.readMemory(machineFigures.Stats)
+	traffic := rep.Node.Stats.Traffic.Totals()
 	f := Figures{
 		UsedMemory: memory.used, DataMemory: memory.dataset(), MaxMemory: rep.Node.Machine.MaxMemory(), SystemMemory: memory.total,
 		Capacity: CapacityFigures{memory.cgroupLimit, memory.cgroupUsed, rep.Groups.RefusesAtCapacity()},
 		Clients:  int64(rep.Sessions.Len()), BlockedClients: rep.Sessions.Blocked(), MaxClients: rep.Node.Config.Int("maxclients"),
 		Accepted: rep.Node.Stats.Connections.Load(), Rejected: rep.Node.Stats.Rejected.Load(),
-		Received: rep.Node.Stats.NetIn.Load(), Sent: rep.Node.Stats.NetOut.Load(),
+		Received: traffic.Received, Sent: traffic.Sent,
 		Commands: rep.commandFigures(), Errors: maps.Collect(rep.Node.Stats.Errors.ByKind()),
 		Backups: rep.backupStatus(), BackupsOn: rep.backupsOn(), ArchiveOn: rep.Node.Config.Get("archive-dir") != "", BucketOn: rep.bucketOn(),
 	}
@@ -103,13 +104,13 @@ func (rep *Reporter) Figures(machineFigures MachineFigures) Figures {
 func (rep *Reporter) commandFigures() []CommandFigures {
 	var list []CommandFigures
 	for _, e := range rep.Node.Commands.All {
-		c := CommandFigures{Name: e.Name, Calls: e.Stats.Calls.Load(), Rejected: e.Stats.Rejected.Load(), Failed: e.Stats.Failed.Load(),
-			Took: time.Duration(e.Stats.Nanos.Load())}
+		c := CommandFigures{Name: e.Name, Rejected: e.Stats.Shared.Rejected.Load(), Failed: e.Stats.Shared.Failed.Load()}
+		c.Calls, c.Took = e.Stats.Calls()
 		if c.Calls == 0 && c.Rejected == 0 && c.Failed == 0 {
 			continue
 		}
 		if rep.Node.Stats.TracksLatency.Load() {
-			c.Durations = e.Stats.Durations()
+			c.Durations = e.Stats.Shared.Durations()
 		}
 		list = append(list, c)
 	}

@@ -52,8 +52,9 @@ func (h *History) measure() history.Point {
 		if e.Writes() {
 			kind = history.Writes
 		}
-		p[kind] += int64(e.Stats.Calls.Load())
-		p[history.ExecutionMicros] += time.Duration(e.Stats.Nanos.Load()).Microseconds()
+		calls, took := e.Stats.Calls()
+		p[kind] += int64(calls)
+		p[history.ExecutionMicros] += took.Microseconds()
 	}
 	return p
 }

@@ -62,7 +62,7 @@ func (rep *Reporter) ResetStats() {
 
 // SampleRates takes a sample for the instantaneous_* fields. The server's tick calls it.
 func (rep *Reporter) SampleRates(now time.Time) {
-	rep.Node.Stats.Throughput.Sample(now, stats.Totals{Commands: rep.Node.Stats.Commands.Load(), Received: rep.Node.Stats.NetIn.Load(),
-		Written: rep.Node.Stats.NetOut.Load()})
+	traffic := rep.Node.Stats.Traffic.Totals()
+	rep.Node.Stats.Throughput.Sample(now, stats.Totals{Commands: traffic.Commands, Received: traffic.Received, Written: traffic.Sent})
 	rep.traffic.throughput.Sample(now, rep.replicationBytes())
 }

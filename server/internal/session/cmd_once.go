@@ -120,8 +120,8 @@ func (s *session) admitOnce(onceInfo *commands.Info, onceArgs [][]byte) (e *comm
 
 // checkOnce returns the error for RAFT ONCE itself, or "".
 func (s *session) checkOnce(e *commands.Info, args [][]byte) string {
-	for _, g := range [...]gate{arityGate, authGate, startGate, aclGate} {
-		if problem := g(s, e, args); problem != "" {
+	for _, g := range [...]gate{{check: arityGate}, {check: authGate}, {check: startGate}, {check: aclGate}} {
+		if problem := g.check(s, e, args); problem != "" {
 			return problem
 		}
 	}

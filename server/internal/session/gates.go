@@ -13,43 +13,67 @@ import (
 	"github.com/redraftdb/redraft/server/internal/router"
 )
 
-// A gate is a check that a command must pass before it runs. It returns the error text for the client, or an empty
-// string if the command passes.
-type gate func(s *session, e *commands.Info, args [][]byte) string
+// A gate is a check that a command must pass before it runs.
+type gate struct {
+	// check returns the error text for the client, or an empty string if the command passes.
+	check func(s *session, e *commands.Info, args [][]byte) string
+	// eachCall is set if the check is needed even for the later commands of a run; see passGates.
+	eachCall bool
+}
 
 // gates returns all checks, in the same order as Redis. The order decides which error a command gets if it fails several checks.
 // clusterGates are the checks that apply only in cluster mode.
 func gates(clusterGates ...gate) []gate {
 	return slices.Concat([]gate{
-		arityGate,
-		debugGate,
-		authGate,
-		multiGate,
-		aclGate,
-		busyGate,
-		subscriberGate,
-		removedGate,
-		startGate,
-		sizeGate, // it depends on replicated state, which a starting node may not have applied yet
+		{check: arityGate, eachCall: true},
+		{check: debugGate},
+		{check: authGate},
+		{check: multiGate},
+		{check: aclGate},
+		{check: busyGate},
+		{check: subscriberGate},
+		{check: removedGate},
+		{check: startGate},
+		{check: sizeGate, eachCall: true}, // it depends on replicated state, which a starting node may not have applied yet
 	}, clusterGates, []gate{
-		spreadGate,
-		monitorGate,
-		sourceGate,
-		queueGate,
+		{check: spreadGate, eachCall: true},
+		{check: monitorGate},
+		{check: sourceGate},
+		{check: queueGate},
 	})
 }
 
-// passGates applies all checks to a command. It returns the error text for the client, or an empty string.
+// passGates applies the checks to a command. It returns the error text for the client, or an empty string.
+//
+// A run is a sequence of calls of one command that have arrived together, and join one request. They all could have been checked at the
+// same instant. So the checks that do not look at the arguments are made only for the first call.
 func (s *session) passGates(e *commands.Info, args [][]byte) string {
+	continuesRun := s.batch.run == e
+	s.batch.run = nil
 	for _, g := range s.host.gates {
-		if problem := g(s, e, args); problem != "" {
+		if continuesRun && !g.eachCall {
+			continue
+		}
+		if problem := g.check(s, e, args); problem != "" {
 			if s.host.rules[e.Index].hooks.Refusal != nil {
 				problem = s.host.rules[e.Index].hooks.Refusal(problem)
 			}
 			return problem
 		}
 	}
+	if continuesRun || s.mayBeginRun(e) {
+		s.batch.run = e
+	}
 	return ""
+}
+
+// mayBeginRun reports whether, after a command has passed the gates, only those with eachCall set could refuse it with other arguments.
+func (s *session) mayBeginRun(e *commands.Info) bool {
+	if e.Route == commands.OnSession || s.multi.open || s.batch.inOnce || s.auth.provisional || !s.node.Ready.Load() {
+		return false
+	}
+	user := s.client.Rights.Rules
+	return user != nil && user.Unrestricted()
 }
 
 func arityGate(s *session, e *commands.Info, args [][]byte) string {

@@ -62,7 +62,7 @@ type Config struct {
 func NewHost(c Config) *Host {
 	h := &Host{node: c.Node, groups: c.Groups, leaders: c.Leaders, router: c.Router, rules: c.Rules, loop: c.Loop, gates: gates()}
 	if h.node.ClusterMode != nil {
-		h.gates = gates(slotGate)
+		h.gates = gates(gate{check: slotGate, eachCall: true})
 	}
 	h.HandshakeTimeout.Store(int64(handshakeTimeout))
 	h.StartWait.Store(int64(startWait))

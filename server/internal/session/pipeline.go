@@ -134,7 +134,7 @@ func (s *session) refuse(e *commands.Info, problem string) {
 	failure := errs.ParseFailure(problem)
 	s.client.NoteFailure(failure)
 	if e != nil {
-		e.Stats.Rejected.Add(1)
+		e.Stats.Shared.Rejected.Add(1)
 	} else if s.node.Machine.Dialect().Server.ShortUnknown {
 		problem = strings.TrimSuffix(problem, errs.UnknownArgs)
 	}
@@ -209,7 +209,7 @@ func (s *session) flush() {
 		if err := s.writer.writeReplies(); err != nil {
 			s.life.closing = true
 		}
-		s.node.Stats.Writes.Add(1)
+		s.recorder.traffic().Writes.Add(1)
 	}
 	s.out.Free()
 }

@@ -31,13 +31,17 @@ type recorder struct {
 	status *status
 	life   *lifecycle
 
-	executed   int // number of commands that have run since the last call of publish
-	batchBytes int // size of the current batch, in bytes of input
+	worker     uint64 // the number of the worker that serves the session, which picks the stripe of the counters
+	executed   int    // number of commands that have run since the last call of publish
+	batchBytes int    // size of the current batch, in bytes of input
 }
+
+// traffic returns the node's counters.
+func (r *recorder) traffic() *core.BatchCounters { return r.node.Stats.Traffic.Batches.At(r.worker) }
 
 // publish adds the commands that have run to the totals of the node and of the client.
 func (r *recorder) publish() {
-	r.node.Stats.Commands.Add(uint64(r.executed))
+	r.traffic().Commands.Add(uint64(r.executed))
 	r.status.executed.Add(int64(r.executed))
 	r.executed = 0
 }
@@ -45,9 +49,8 @@ func (r *recorder) publish() {
 // countCall counts an executed command with its execution time in ns.
 func (r *recorder) countCall(e *commands.Info, args [][]byte, ns int64) {
 	r.executed++
-	e.Stats.Calls.Add(1)
-	e.Stats.Nanos.Add(uint64(ns))
-	r.node.Stats.AddDuration(e, ns)
+	e.Stats.AddCalls(r.worker, 1, ns)
+	r.node.Stats.AddDurations(e, 1, ns)
 	if ns >= r.node.Stats.SlowThreshold() {
 		r.recordSlow(e, args, ns)
 	}
@@ -60,18 +63,19 @@ func (r *recorder) countCalls(calls []router.Call) {
 	threshold := nodeStats.SlowThreshold()
 	needsReplies := r.out.Errors > 0 || nodeStats.Costs.WantsTraffic(r.batchBytes, len(r.out.Buf)-r.out.Mark)
 	count, sum := 0, int64(0)
+	alike := 0 // calls of the run that took as long as the current one, and are not in the histogram yet
 	for i := range calls {
 		call := &calls[i]
 		switch {
 		case call.Info == nil:
 			continue
 		case call.Rejected():
-			call.Stats.Rejected.Add(1)
+			call.Stats.Shared.Rejected.Add(1)
 		default:
 			count++
 			sum += call.Took
 			needsReplies = needsReplies || call.Queue != nil
-			nodeStats.AddDuration(call.Info, call.Took)
+			alike++
 			if call.Took >= threshold {
 				r.recordSlow(call.Info, call.Args, call.Took)
 			}
@@ -79,9 +83,13 @@ func (r *recorder) countCalls(calls []router.Call) {
 		if call.Writes() {
 			r.logWholeDatabaseWrites(call)
 		}
-		if i+1 == len(calls) || calls[i+1].Info != call.Info {
-			call.Stats.Calls.Add(uint64(count))
-			call.Stats.Nanos.Add(uint64(sum))
+		endsRun := i+1 == len(calls) || calls[i+1].Info != call.Info
+		if alike > 0 && (endsRun || calls[i+1].Took != call.Took) {
+			nodeStats.AddDurations(call.Info, alike, call.Took)
+			alike = 0
+		}
+		if endsRun {
+			call.Stats.AddCalls(r.worker, count, sum)
 			r.executed += count
 			count, sum = 0, 0
 		}
@@ -151,7 +159,7 @@ func requestBytes(args [][]byte) int64 {
 // countError counts the reply to a command if it is an error that reaches the client. failure is set if the error came from the cluster.
 func (r *recorder) countError(e *commands.Info, reply []byte, failure errs.Failure) {
 	if len(reply) > 0 && reply[0] == '-' && e != nil && r.reachesClient(failure) {
-		e.Stats.Failed.Add(1)
+		e.Stats.Shared.Failed.Add(1)
 		r.node.Stats.Errors.Add(output.ErrorText(reply))
 	}
 }

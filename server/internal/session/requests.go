@@ -14,6 +14,7 @@ type batchState struct {
 	request    *router.Request // consecutive commands on data that have not run yet
 	mixed      bool            // request may have both reads and writes
 	arrived    groups.Moment   // taken after the commands arrived, and after the command that precedes the request has ended
+	run        *commands.Info  // the command of the current run, or nil; see passGates
 	argStorage argRoom         // storage for the commands' arguments
 	inExec     bool            // EXEC is running the queued commands that have handlers
 	inOnce     bool            // the gates are checking the command that RAFT ONCE wraps
@@ -67,6 +68,7 @@ func (s *session) addReply(reply []byte) {
 // flushPending runs the pending request. It then advances batch.arrived, so that later reads also see whatever other clients wrote while
 // the request ran.
 func (s *session) flushPending() {
+	s.batch.run = nil
 	if s.hasRequest() {
 		s.batch.request.Run(s.batch.arrived)
 		s.batch.arrived = s.host.groups.Now()

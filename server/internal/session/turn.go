@@ -49,6 +49,7 @@ func (d *driver) turn(w *eventloop.Worker) {
 		defer panics.Catch(s.panicked, nil)
 	}
 	s.turnLock.worker.Store(w)
+	s.recorder.worker = w.Number()
 	resumeAt := s.turnLock.stage
 	turnEnds := false
 	s.turnLock.stage = idle
@@ -155,6 +156,7 @@ func (d *driver) executeBatch(batch []byte) (turnEnds bool) {
 	s.status.active.Store(s.host.now.Load())
 	s.outbox.Hold()
 	s.recorder.batchBytes = len(batch)
+	s.batch.run = nil
 	d.commands = 0
 	s.subs.published = false
 	s.redirector.destinations.forget()
@@ -232,7 +234,7 @@ func (d *driver) answer() (turnEnds bool) {
 func (d *driver) endBatch() {
 	s := d.session
 	d.carryOver()
-	s.node.Stats.Reads.Add(1)
+	s.recorder.traffic().Reads.Add(1)
 	s.recorder.publish()
 	s.client.AppendPushes()
 	if s.life.closing { // after its last reply the client gets no more messages
