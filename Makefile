@@ -411,7 +411,7 @@ conformance-cluster: build ## Redis' own tests of Redis Cluster; REDIS_SRC is th
 PEERS ?= $(REFERENCES)/redis-8.6/redis-server,$(REFERENCES)/valkey-9.1/valkey-server
 
 .PHONY: bench
-bench: build references ## what docs/reference/performance.md reports, beside Redis and Valkey: about 50 minutes on an idle machine
+bench: build references ## what docs/reference/performance.md reports, beside Redis and Valkey: about an hour on an idle machine
 	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
 	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-none,redraft R1 R2 M1
 	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-wait,redraft A1 A1c A2m A3x A8m A8x A2p
@@ -433,6 +433,10 @@ bench: build references ## what docs/reference/performance.md reports, beside Re
 	$(GO) run ./cmd/bench json-memory redraft-one
 	$(GO) run ./cmd/bench -for 1s vectors redraft-one
 	$(GO) run ./cmd/bench -rounds 1 indexing redraft-one
+	$(GO) run ./cmd/bench -for 1s ranking redraft-one
+	$(GO) run ./cmd/bench -rounds 5 -for 2s other-indexes redraft W2 W4
+	$(GO) run ./cmd/bench -rounds 5 -for 2s changes-waiting redraft W2 W4
+	$(GO) run ./cmd/bench index-recovery redraft-one
 	$(GO) run ./cmd/bench failover redraft
 	$(GO) run ./cmd/bench restart redraft
 	$(GO) run ./cmd/bench -rounds 1 join redraft
