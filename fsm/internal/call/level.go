@@ -75,6 +75,7 @@ const (
 	//   - The node table has the zone and the machine of each node, and there is the parameter preferred-leaders (package topology).
 	//   - A GEOSEARCHSTORE from another server searches a polygon as Valkey does (geo.Polygon.ValkeyRanges).
 	//   - Transactions may span groups, and hold keys until they have run (package crossgroup).
+	//   - JSON filters and queries take shortcuts, which change the counted work (Context.MayTakeShortcuts).
 	LevelProduction = 12
 )
 
@@ -89,4 +90,10 @@ func (ctx *Context) HasRedis8() bool { return ctx.State.Level >= LevelRedis8 }
 // AcceptsVersion reports whether the feature level allows the version of a payload of DUMP or FUNCTION DUMP.
 func (ctx *Context) AcceptsVersion(payload []byte) bool {
 	return ctx.State.Level >= LevelMigration || snapshot.PayloadVersion(payload) <= snapshot.Version
+}
+
+// MayTakeShortcuts reports whether the command may take the shortcuts that change its counted work, though not its result. All nodes must
+// count the same, so an entry takes them only from LevelProduction on.
+func (ctx *Context) MayTakeShortcuts() bool {
+	return !ctx.Writing || ctx.State.Level >= LevelProduction
 }

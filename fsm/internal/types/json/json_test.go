@@ -164,12 +164,12 @@ func TestLimits(t *testing.T) {
 	m.limitWork(1_000_000)
 	before := m.ask("JSON.GET d")
 	for line, want := range map[string]string{
-		"JSON.GET d $" + strings.Repeat("..*", 20) + ".none":                  "max-command-work",
-		"JSON.DEL d $.deep" + strings.Repeat("[0,0]", 60):                     "max-command-work",
-		"JSON.GET d $" + strings.Repeat("[?$", 9) + strings.Repeat("==0]", 9): "max-command-work",
-		`JSON.GET d '$[?@=~"(.?.?){999}x"]'`:                                  "max-command-work",
-		"JSON.GET d INDENT " + long:                                           "max-command-work",
-		`JSON.SET d $.* '"` + long + `"'`:                                     "larger than 80 MB",
+		"JSON.GET d $" + strings.Repeat("..*", 20) + ".none":                         "max-command-work",
+		"JSON.DEL d $.deep" + strings.Repeat("[0,0]", 60):                            "max-command-work",
+		"JSON.GET d $.deep" + strings.Repeat("..[?@", 9) + strings.Repeat("==0]", 9): "max-command-work",
+		`JSON.GET d '$[?@=~"(.?.?){999}x"]'`:                                         "max-command-work",
+		"JSON.GET d INDENT " + long:                                                  "max-command-work",
+		`JSON.SET d $.* '"` + long + `"'`:                                            "larger than 80 MB",
 	} {
 		if got := m.ask(line); !strings.Contains(got, want) {
 			t.Errorf("%.50s: got %.100s, want %s", line, got, want)

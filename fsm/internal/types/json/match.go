@@ -29,6 +29,15 @@ func (f *footprint) grow(ctx *call.Context, bytes int) {
 	ctx.GrowWorkingMemory(int64(*f)-int64(bytes), int64(*f))
 }
 
+// compile compiles a path for the command that runs in ctx.
+func compile(ctx *call.Context, text []byte) (*jsonpath.Path, error) {
+	path, err := jsonpath.Parse(text, ctx)
+	if err == nil && ctx.MayTakeShortcuts() {
+		path = path.WithShortcuts()
+	}
+	return path, err
+}
+
 // selectValues returns the values that a path selects, or only the first. For a simple path, it returns the result in buf.
 func selectValues(ctx *call.Context, buf *[1]document.Node, root document.Node, path []byte, onlyFirst bool) ([]document.Node, error) {
 	if at, ok := jsonpath.Simple(make(document.Location, 0, simpleSteps), path); ok {
@@ -38,7 +47,7 @@ func selectValues(ctx *call.Context, buf *[1]document.Node, root document.Node, 
 		}
 		return buf[:], nil
 	}
-	compiled, err := jsonpath.Parse(path, ctx)
+	compiled, err := compile(ctx, path)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +79,7 @@ func locate(ctx *call.Context, root document.Node, path []byte) (_ []match, targ
 		}
 		return nil, target, nil
 	}
-	compiled, err := jsonpath.Parse(path, ctx)
+	compiled, err := compile(ctx, path)
 	if err != nil {
 		return nil, nil, err
 	}

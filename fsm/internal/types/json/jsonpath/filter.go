@@ -41,7 +41,11 @@ const (
 )
 
 func (t *term) holds(w *walker, current document.Node) bool {
-	return t.contains(w, current, func(document.Node) bool { return true })
+	hasValue := func() bool { return t.contains(w, current, func(document.Node) bool { return true }) }
+	if w.shortcuts && t.origin == fromRoot {
+		return w.memoOf(t).once(hasValue)
+	}
+	return hasValue()
 }
 
 // contains reports whether any of the term's values passes test. If the term's segments contain a nested filter, $ in that filter refers to
@@ -55,6 +59,8 @@ func (t *term) contains(w *walker, current document.Node, test func(document.Nod
 		current = w.root
 	}
 	inner := walker{root: current, meter: w.meter, visit: func(_ document.Location, n document.Node) bool { return !test(n) }}
+	inner.shortcuts = w.shortcuts
+	inner.room = w.room / 2                 // so that nested walkers keep a bounded number of values in total
 	return !inner.walk(current, t.segments) // the walk stops early if a value passes the test
 }
 
@@ -70,10 +76,18 @@ type comparison struct {
 }
 
 func (c *comparison) holds(w *walker, current document.Node) bool {
-	found := c.left.contains(w, current, func(a document.Node) bool {
+	negated := c.operator == "!="
+	if w.shortcuts {
+		return c.findsPairQuickly(w, current) != negated
+	}
+	return c.findsPair(w, current) != negated
+}
+
+// findsPair reports whether relates is true for some pair of values.
+func (c *comparison) findsPair(w *walker, current document.Node) bool {
+	return c.left.contains(w, current, func(a document.Node) bool {
 		return c.right.contains(w, current, func(b document.Node) bool { return c.relates(a, b, w.meter) })
 	})
-	return found != (c.operator == "!=")
 }
 
 func (c *comparison) relates(a, b document.Node, m module.Meter) bool {

@@ -28,10 +28,14 @@ import (
 const (
 	workByte  = 8 // compiling a byte of a path
 	workVisit = 3 // passing a value to the next segment, or to a condition
+	workMemo  = 2 // finding the memo of a condition
 )
 
 // A Path is a compiled path. It is immutable, so goroutines may share it.
-type Path struct{ segments []segment }
+type Path struct {
+	segments  []segment
+	shortcuts bool
+}
 
 // A segment selects children of the values that the segments before it have selected.
 type segment struct {
@@ -84,7 +88,7 @@ func Parse(text []byte, m module.Meter) (*Path, error) {
 		prefix = "$."
 	}
 	p := parser{scanner: scanner{text: append([]byte(prefix), text...), at: 1}, meter: m}
-	path := &Path{p.segments()}
+	path := &Path{segments: p.segments()}
 	p.skipSpace()
 	if p.at < len(p.text) {
 		p.expected(wantSegment)
@@ -130,6 +134,10 @@ func (p *Path) Location() (at document.Location, ok bool) {
 	return at, true
 }
 
+// WithShortcuts returns a path that selects the same values, but whose filters do not evaluate a term again and again. It counts different
+// work, so a command may use it only if call.Context.MayTakeShortcuts allows that.
+func (p *Path) WithShortcuts() *Path { return &Path{segments: p.segments, shortcuts: true} }
+
 // Select calls visit for each value that the path selects. A value may be selected several times.
 func (p *Path) Select(root document.Node, m module.Meter, visit func(document.Node)) {
 	p.Locate(root, m, func(_ document.Location, n document.Node) bool {
@@ -141,6 +149,6 @@ func (p *Path) Select(root document.Node, m module.Meter, visit func(document.No
 // Locate is like Select, but also passes the location of each value, and stops when visit returns false. A location has no negative
 // index. It is valid only until visit returns.
 func (p *Path) Locate(root document.Node, m module.Meter, visit func(document.Location, document.Node) bool) {
-	w := walker{root: root, meter: m, visit: visit}
+	w := walker{root: root, meter: m, visit: visit, shortcuts: p.shortcuts, room: maxKept}
 	w.walk(root, p.segments)
 }

@@ -12,6 +12,10 @@ type walker struct {
 	meter module.Meter
 	visit func(document.Location, document.Node) bool
 	at    document.Location
+
+	shortcuts bool                // see memo.go
+	memos     map[condition]*memo // valid for this root
+	room      int                 // how many more values the memos may keep
 }
 
 func (w *walker) walk(n document.Node, segments []segment) bool {

@@ -35,7 +35,7 @@ type view struct {
 // deadline has passed. ctx.DB must be the database of the index.
 func (x *Index) view(ctx *call.Context) *view {
 	v := &view{Index: x, meter: &ctx.Meter, hidden: ctx.DB.HiddenSlots(), expired: roaring.New()}
-	v.saves = !ctx.Writing || ctx.State.Level >= call.LevelProduction
+	v.saves = ctx.MayTakeShortcuts()
 	if x.documents.deadlines.Size().Postings == 0 || ctx.FindsExpired() {
 		return v
 	}
