@@ -9,13 +9,26 @@ import (
 )
 
 // MatchingWords returns those words in the content of a TEXT field that the query looks for, in order. Negated words do not count.
+// It compares each word with the whole query. A Finder is faster, but counts different work.
 func (q *Query) MatchingWords(f *schema.Field, content string, m module.Meter) []text.Word {
 	leaves := appendLeaves(nil, q.Root, f, m)
 	if len(leaves) == 0 {
 		return nil
 	}
+	return q.filterWords(content, needsStems(f, leaves), m, func(term, stem string) bool {
+		m.Spend(int64(len(leaves)) * int64(1+len(term)/64))
+		return slices.ContainsFunc(leaves, func(n *Node) bool { return n.matchesWord(term, stem, m) })
+	})
+}
+
+// needsStems reports whether the leaves match the words of a field by their stems.
+func needsStems(f *schema.Field, leaves []*Node) bool {
+	return !f.NoStem && slices.ContainsFunc(leaves, func(n *Node) bool { return n.Expanded })
+}
+
+// filterWords returns the words of content that match, except for stop words. If stems is false, it passes each term as its own stem.
+func (q *Query) filterWords(content string, stems bool, m module.Meter, matches func(term, stem string) bool) []text.Word {
 	m.Spend(int64(len(content)))
-	stems := !f.NoStem && slices.ContainsFunc(leaves, func(n *Node) bool { return n.Expanded })
 	var found []text.Word
 	for w := range text.Words(content) {
 		if q.def.StopWords.Has(w.Term) {
@@ -26,8 +39,7 @@ func (q *Query) MatchingWords(f *schema.Field, content string, m module.Meter) [
 			m.Spend(text.WorkStem)
 			stem = text.StemMark + q.language.IndexedStem(w.Term)
 		}
-		m.Spend(int64(len(leaves)) * int64(1+len(w.Term)/64))
-		if slices.ContainsFunc(leaves, func(n *Node) bool { return n.matchesWord(w.Term, stem, m) }) {
+		if matches(w.Term, stem) {
 			found = append(found, w)
 		}
 	}

@@ -100,7 +100,7 @@ func (l *loader) decorate(f *schema.Field, v expr.Value) expr.Value {
 		return v
 	}
 	var matches []highlight.Span
-	for _, w := range l.query.MatchingWords(f, v.Text(), l.budget) {
+	for _, w := range l.matchingWords(f, v.Text()) {
 		matches = append(matches, highlight.Span{Start: w.Start, End: w.End})
 	}
 	var tags highlight.Tags

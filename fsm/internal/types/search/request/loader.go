@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
 // The properties that are not part of a document's content.
@@ -37,6 +38,8 @@ type loader struct {
 	plan   *pipeline.Plan
 	budget *pipeline.Budget
 	arrays bool // a JSON path gives an array of everything that it selects, as in dialect 3 and later
+
+	finder *query.Finder // nil until matchingWords needs it
 
 	early, late []filler
 	hit         index.Hit // the hit of the current row, during begin
@@ -155,6 +158,17 @@ func (l *loader) distances() expr.Value {
 	return expr.List(pairs)
 }
 
+// matchingWords returns the words in the content of a field that the query looks for.
+func (l *loader) matchingWords(f *schema.Field, content string) []text.Word {
+	if !l.stored.ctx.MayTakeShortcuts() {
+		return l.query.MatchingWords(f, content, l.budget)
+	}
+	if l.finder == nil {
+		l.finder = l.query.NewFinder(l.budget)
+	}
+	return l.finder.MatchingWords(f, content)
+}
+
 // workFindField returns the work of comparing a name with the names of all fields.
 func workFindField(def *schema.Definition, name string) int64 {
 	return int64(len(def.Fields) * (8 + len(name)) / call.BytesPerUnit)
@@ -172,7 +186,7 @@ func (l *loader) fromDocument(c pipeline.Column) (getter, error) {
 		return func() expr.Value { return expr.String(l.stored.key) }, nil
 	case c.Path == expr.MatchedTerms:
 		fields := l.def.TextFields()
-		return func() expr.Value { return expr.List(l.stored.matchedTerms(l.query, fields)) }, nil
+		return func() expr.Value { return expr.List(l.stored.matchedTerms(fields, l.matchingWords)) }, nil
 	case c.Origin == pipeline.Loaded, c.Name != "" && !l.def.OnJSON && l.plan.Reads(pipeline.Content):
 		return l.loaded(c, f), nil
 	case indexed && (c.Origin == pipeline.Implied || f.Sortable):
@@ -190,6 +204,9 @@ func (l *loader) loaded(c pipeline.Column, f *schema.Field) getter {
 		source = f.Source
 	} else if l.def.OnJSON && strings.HasPrefix(c.Path, "$") {
 		source.Path, _ = jsonpath.Parse([]byte(c.Path), l.budget) // as in Redis, an invalid path selects nothing
+		if source.Path != nil && l.stored.ctx.MayTakeShortcuts() {
+			source.Path = source.Path.WithShortcuts()
+		}
 	}
 	switch {
 	case l.arrays && !c.Used && !l.decoration.given():

@@ -122,9 +122,12 @@ func (s *spelling) check(ctx *call.Context, t Target, term string, fields []*sch
 		return err
 	}
 	stored := storedKey{ctx: ctx, budget: s.search.budget}
+	matchingWords := func(f *schema.Field, content string) []text.Word {
+		return similar.MatchingWords(f, content, s.search.budget)
+	}
 	for _, hit := range hits {
 		stored.moveTo(hit.Key)
-		for _, found := range stored.matchedTerms(similar, fields) {
+		for _, found := range stored.matchedTerms(fields, matchingWords) {
 			if err := w.suggest(found.Text(), 1, s.search.budget); err != nil {
 				return err
 			}

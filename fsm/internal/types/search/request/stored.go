@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
-	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
 )
@@ -167,12 +167,12 @@ func (s *storedKey) eachText(source schema.Source, visit func(string)) {
 	})
 }
 
-// matchedTerms returns the distinct terms in the given TEXT fields that match the query q.
-func (s *storedKey) matchedTerms(q *query.Query, fields []*schema.Field) (terms []expr.Value) {
+// matchedTerms returns the distinct terms in the given TEXT fields that matchingWords finds.
+func (s *storedKey) matchedTerms(fields []*schema.Field, matchingWords func(*schema.Field, string) []text.Word) (terms []expr.Value) {
 	seen := map[string]bool{}
 	for _, f := range fields {
 		s.eachText(f.Source, func(content string) {
-			for _, w := range q.MatchingWords(f, content, s.budget) {
+			for _, w := range matchingWords(f, content) {
 				if !seen[w.Term] {
 					seen[w.Term] = true
 					terms = append(terms, expr.String(strings.Clone(w.Term)))
