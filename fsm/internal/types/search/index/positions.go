@@ -2,6 +2,7 @@ package index
 
 import (
 	"math"
+	"math/bits"
 	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2"
@@ -97,7 +98,11 @@ func (c candidate) isClose(m *match) bool {
 	if len(lists) < 2 {
 		return true
 	}
-	width, ok := narrowest(lists, m.Proximity.InOrder, c.meter)
+	measure := narrowest
+	if c.saves && len(lists) > fewLists {
+		measure = narrowestOfMany
+	}
+	width, ok := measure(lists, m.Proximity.InOrder, c.meter)
 	return ok && (m.Proximity.Slop == query.AnySlop || width-(len(lists)-1) <= m.Proximity.Slop)
 }
 
@@ -123,6 +128,70 @@ func narrowest(lists [][]int, inOrder bool, meter *call.Meter) (width int, ok bo
 		width = min(width, highest-lists[lowestList][0])
 		lists[lowestList] = lists[lowestList][1:]
 	}
+}
+
+// fewLists is the number of lists up to which narrowest is about as fast as narrowestOfMany.
+const fewLists = 16
+
+// narrowestOfMany is like narrowest, but does not look at all lists in each round. No list may be empty.
+func narrowestOfMany(lists [][]int, inOrder bool, meter *call.Meter) (width int, ok bool) {
+	if inOrder {
+		return narrowestInOrder(lists, meter)
+	}
+	// The lists form a heap, ordered by their first elements.
+	meter.Spend(int64(len(lists)))
+	highest := 0
+	for i := len(lists) - 1; i >= 0; i-- {
+		highest = max(highest, lists[i][0])
+		siftDown(lists, i)
+	}
+	for width = math.MaxInt; ; {
+		meter.Spend(int64(bits.Len(uint(len(lists)))))
+		width = min(width, highest-lists[0][0])
+		lists[0] = lists[0][1:]
+		if len(lists[0]) == 0 {
+			return width, true
+		}
+		highest = max(highest, lists[0][0])
+		siftDown(lists, 0)
+	}
+}
+
+// siftDown moves the list at index i down a heap until no child begins with a lower position.
+func siftDown(lists [][]int, i int) {
+	for child := 2*i + 1; child < len(lists); child = 2*i + 1 {
+		if child+1 < len(lists) && lists[child+1][0] < lists[child][0] {
+			child++
+		}
+		if lists[i][0] <= lists[child][0] {
+			return
+		}
+		lists[i], lists[child] = lists[child], lists[i]
+		i = child
+	}
+}
+
+// narrowestInOrder tries each position of the first list, and advances each other list beyond the one before it. After the first round, the
+// lists begin in ascending order. So a round can stop at the first list that does not have to advance.
+func narrowestInOrder(lists [][]int, meter *call.Meter) (width int, ok bool) {
+	for width = math.MaxInt; len(lists[0]) > 0; lists[0] = lists[0][1:] {
+		for i := 1; i < len(lists); i++ {
+			meter.Spend(1)
+			previous := lists[i-1][0]
+			if ok && lists[i][0] > previous {
+				break
+			}
+			for len(lists[i]) > 0 && lists[i][0] <= previous {
+				lists[i] = lists[i][1:]
+			}
+			if len(lists[i]) == 0 {
+				return width, ok
+			}
+		}
+		width = min(width, lists[len(lists)-1][0]-lists[0][0])
+		ok = true
+	}
+	return width, ok
 }
 
 // spread returns the number by which TFIDF and BM25 divide a score, so that words that appear close together score higher. It is the
