@@ -9,7 +9,7 @@ import "time"
 // the other's wait for the next entry, and each entry carries one of the groups.
 //
 // The delay ends once the expected number of proposals is waiting: those of the last entry, plus those that were queued when it finished.
-// It lasts at most a quarter of the time that the last entry took. After an entry with many proposals it may last that whole time, because
+// It lasts at most a quarter of the time that the last entry took. If many proposals are expected it may last that whole time, because
 // answering them takes about as long. It never exceeds maxDelay. If far fewer proposals arrive, the clients are not writing continuously,
 // and the next entries are sent without a delay. A single writer is never delayed.
 type batchDelay struct {
@@ -21,8 +21,8 @@ type batchDelay struct {
 }
 
 const (
-	delayShare    = 4  // the delay is at most a quarter of the time that an entry takes
-	manyProposals = 16 // delayShare does not apply to an entry with at least this many proposals
+	delayShare    = 4 // the delay is at most a quarter of the time that an entry takes
+	manyProposals = 8 // delayShare does not apply if at least this many proposals are expected
 	maxDelay      = time.Millisecond
 	maxNextSkip   = 64
 )
@@ -30,7 +30,7 @@ const (
 // entryDone records that an entry was finished: how many proposals it had, how long it took, and how many others were in the queue.
 func (d *batchDelay) entryDone(proposals, queued int, took time.Duration, now time.Time) {
 	d.expected = proposals + queued
-	if proposals < manyProposals {
+	if d.expected < manyProposals {
 		took /= delayShare
 	}
 	d.deadline = now.Add(min(took, maxDelay))

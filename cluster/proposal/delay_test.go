@@ -12,19 +12,19 @@ func TestDelayWaitsForWriters(t *testing.T) {
 		t.Error("the first entry is delayed")
 	}
 	d.sent(1)
-	d.entryDone(10, 20, 2*time.Millisecond, now)
-	if left := d.remaining(20, now.Add(100*time.Microsecond)); left != 400*time.Microsecond || !d.waiting {
+	d.entryDone(2, 4, 2*time.Millisecond, now)
+	if left := d.remaining(4, now.Add(100*time.Microsecond)); left != 400*time.Microsecond || !d.waiting {
 		t.Errorf("the delay is %v shortly after the last entry, want 400µs", left)
 	}
-	if d.enough(29) || !d.enough(30) || d.remaining(30, now) != 0 {
-		t.Error("the delay must end when 30 items have arrived")
+	if d.enough(5) || !d.enough(6) || d.remaining(6, now) != 0 {
+		t.Error("the delay must end when 6 items have arrived")
 	}
-	if d.remaining(10, now.Add(time.Second)) != 0 {
+	if d.remaining(2, now.Add(time.Second)) != 0 {
 		t.Error("an entry is delayed long after the last one")
 	}
-	d.entryDone(30, 0, 800*time.Microsecond, now)
+	d.entryDone(4, 6, 800*time.Microsecond, now)
 	if left := d.remaining(1, now); left != 800*time.Microsecond {
-		t.Errorf("the delay is %v after an entry with many proposals, want its time of 800µs", left)
+		t.Errorf("the delay is %v when many proposals are expected, want the entry's time of 800µs", left)
 	}
 	d.entryDone(30, 0, time.Minute, now)
 	if left := d.remaining(1, now); left != maxDelay {
