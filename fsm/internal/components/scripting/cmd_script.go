@@ -119,6 +119,23 @@ func scriptCommand(ctx *machine.Context) {
 	entry.Author = outerAuthor
 }
 
+// prefetchKey implements machine.Hooks.PrefetchKey. It returns the first key of a script.
+func prefetchKey(item, firstArg []byte) []byte {
+	if string(logitem.Name(item)) != nameScript {
+		return firstArg
+	}
+	const innerItem, firstKey = 2, 3 // the key follows the name, the script and the number of keys
+	var room [16][]byte
+	_, args, err := logitem.Read(item, room[:0])
+	if err == nil && len(args) > innerItem {
+		_, args, err = logitem.Read(args[innerItem], room[:0])
+	}
+	if err != nil || len(args) <= firstKey {
+		return nil
+	}
+	return args[firstKey]
+}
+
 func checkScript(m *machine.Machine, args [][]byte) error {
 	spec, _, _, err := m.ReadItem(args[2], nil)
 	if err != nil {

@@ -97,12 +97,13 @@ func Of(m *machine.Machine) *Scripting { return machine.Find[*Scripting](m) }
 // Hooks implements machine.Instance.
 func (s *Scripting) Hooks() machine.Hooks {
 	return machine.Hooks{
-		Publish:    func() { s.libraries.Store(s.store().libraries) },
-		Share:      s.share,
-		ReadShared: s.readShared,
-		Fork:       s.fork,
-		Digest:     s.digest,
-		Stats:      s.stats,
+		Publish:     func() { s.libraries.Store(s.store().libraries) },
+		Share:       s.share,
+		ReadShared:  s.readShared,
+		Fork:        s.fork,
+		Digest:      s.digest,
+		Stats:       s.stats,
+		PrefetchKey: prefetchKey,
 	}
 }
 
