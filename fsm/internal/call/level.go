@@ -63,8 +63,7 @@ const (
 	//   - A JSON path with a filter needs read access in scripts too.
 	//   - The leader's limit also covers the growth and the definitions of search indexes, and the working memory of JSON commands and queries.
 	//     Matching keys against the prefixes of indexes counts as work, and so does emptying indexes.
-	//   - A search in an entry skips the documents that cannot be among the best hits, and counts less work. A changed key costs no work in
-	//     the indexes that do not cover it. Snapshots have a cache of the indexes (catalog.Cache).
+	//   - A changed key costs no work in the indexes that do not cover it. Snapshots have a cache of the indexes (catalog.Cache).
 	//   - Keys that arrive by a move or a migration are indexed only within the leader's limit. The limit also covers the memory of
 	//     scripts, and the sum of an entry's replies to JSON reads and queries.
 	//   - The records of the change feed identify their history (changefeed.History).

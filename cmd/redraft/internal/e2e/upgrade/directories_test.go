@@ -59,7 +59,8 @@ var (
 	snapshotIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
 
 	snapshotSinceLevel11 = []string{"redraft-changes", "redraft-tokens"}
-	snapshotSinceLevel12 = []string{"redraft-user-worker", "redraft-zone-", "redraft-machine-", "redraft-parameter-preferred-leaders"}
+	snapshotSinceLevel12 = []string{"redraft-user-worker", "redraft-zone-", "redraft-machine-", "redraft-parameter-preferred-leaders",
+		"redraft-index-cache"}
 
 	// Since level 10. A snapshot has the name of a module's type as a number, which follows the key.
 	loggedModules         = []string{"JSON.SET", "BF.INSERT", "FT.CREATE"}
@@ -217,7 +218,7 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 				"redraft-void-ticket"}}
 	case "spread-snapshot":
 		byLevel = [][]string{5: snapshotIfSpread, 10: snapshotModules, 11: snapshotSinceLevel11,
-			12: {"redraft-cross-group", "redraft-ticket-horizon"}}
+			12: {"redraft-cross-group", "redraft-ticket-horizon", "redraft-index-cache"}}
 	}
 	for _, name := range slices.Concat(byLevel[:min(len(byLevel), versionLevels[version]+1)]...) {
 		if !slices.ContainsFunc(files, func(b []byte) bool { return bytes.Contains(b, []byte(name)) }) {
