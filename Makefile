@@ -437,6 +437,7 @@ bench: build references ## what docs/reference/performance.md reports, beside Re
 	$(GO) run ./cmd/bench -rounds 5 -for 2s other-indexes redraft W2 W4
 	$(GO) run ./cmd/bench -rounds 5 -for 2s changes-waiting redraft W2 W4
 	$(GO) run ./cmd/bench index-recovery redraft-one
+	$(GO) run ./cmd/bench -touch 3000 index-recovery redraft-one
 	$(GO) run ./cmd/bench failover redraft
 	$(GO) run ./cmd/bench restart redraft
 	$(GO) run ./cmd/bench -rounds 1 join redraft

@@ -43,6 +43,7 @@ type options struct {
 	redisVersion string // redis-version of redraft; empty for the default
 	dir          string // for the servers' data
 	rounds       int
+	touch        int           // MB; see touchMemory
 	threads      int           // of the load generator
 	password     string        // of the servers on other hosts
 	length       time.Duration // the length of a run
@@ -73,6 +74,7 @@ func run(args []string) error {
 	flags.StringVar(&o.redisVersion, "redis-version", "", "the parameter redis-version of redraft, if not the default")
 	flags.IntVar(&o.rounds, "rounds", 3, "runs of each workload on each system, in turn; results are medians")
 	flags.IntVar(&o.threads, "threads", 1, "threads that send the load of throughput")
+	flags.IntVar(&o.touch, "touch", 0, "`MB` of memory that index-recovery uses and frees just before it starts a node")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
 	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values, or documents;\n"+
 		"0: 100000 for throughput, changes, tokens and documents, 300000 for ranking and index-recovery, 10000000 for sizes, 1000000 otherwise")

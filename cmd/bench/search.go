@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -83,6 +85,7 @@ func (l library) measureRecovery(o *options, name string, indexed bool) (restart
 	timed := func(begin func() (*node.Node, error)) (seconds float64, err error) {
 		samples, err := inRounds(o, []string{name}, func(int) (float64, error) {
 			time.Sleep(settleTime)
+			touchMemory(o.touch)
 			began := time.Now()
 			n, err := begin()
 			if err == nil {
@@ -103,6 +106,16 @@ func (l library) measureRecovery(o *options, name string, indexed bool) (restart
 		join, err = timed(c.add)
 	}
 	return restart, join, err
+}
+
+// touchMemory writes to memory, and returns it to the system. In a virtual machine whose host provides memory only on demand, the next
+// process then does not have to wait for the host.
+func touchMemory(megabytes int) {
+	memory := make([]byte, max(0, megabytes)*1_000_000)
+	for i := 0; i < len(memory); i += os.Getpagesize() {
+		memory[i] = 1
+	}
+	debug.FreeOSMemory()
 }
 
 // ranking prints how long each system takes to find the ten best articles for queries of common words.
