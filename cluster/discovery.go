@@ -200,7 +200,7 @@ func (n *Node) found(ctx context.Context) (err error) {
 	case data == nil:
 		return n.createCluster()
 	}
-	if err := n.createFromData(ctx, data, atOnce); err != nil {
+	if err := n.createFromData(ctx, data, finishWithoutWaiting); err != nil {
 		return err
 	}
 	return n.dir.Save(func(id *datadir.Identity) { id.Unused = false })

@@ -114,8 +114,8 @@ func (n *Node) loadFirstData(ctx context.Context, data *FirstData) (undo func() 
 	return undo, n.options.onRecoveryStep("loaded")
 }
 
-// atOnce is the argument mayFinish of createFromData for a node that has nothing to wait for.
-func atOnce() error { return nil }
+// finishWithoutWaiting is the argument mayFinish of createFromData for a node that has nothing to wait for.
+func finishWithoutWaiting() error { return nil }
 
 // createFirstStores performs step 3 of createFromData, in dir. First it applies an entry that tells the Machine this node's address.
 func (n *Node) createFirstStores(dir string) error {

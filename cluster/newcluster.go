@@ -63,7 +63,7 @@ func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
 		}
 	}
 	err = n.prepareStores(ctx, data, func() error { return unclaimed(ctx, watch) })
-	if err != nil && !errors.Is(err, errRecalled) {
+	if err != nil && !errors.Is(err, errClaimed) { // awaitClaim finds the claim again, and reports it
 		return err
 	}
 	if err := n.awaitClaim(ctx, watch, empty); err != nil { // preparing the stores may have taken long
@@ -79,11 +79,13 @@ func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
 	return n.dir.Save(func(id *datadir.Identity) { id.Unused = false })
 }
 
-// unclaimed waits until the node has listened long enough. It returns errRecalled if a leader claims this node.
+var errClaimed = errors.New("a leader has claimed this node")
+
+// unclaimed waits until the node has listened long enough. It returns errClaimed if a leader claims this node.
 func unclaimed(ctx context.Context, watch *recall.Watch) error {
 	claim, err := watch.Await(ctx)
 	if err == nil && claim != nil {
-		return errRecalled
+		return errClaimed
 	}
 	return err
 }

@@ -143,7 +143,7 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 			err = fmt.Errorf("the log does not continue the newest snapshot that can be read: %v", cause)
 		}
 	}()
-	logs := notifyingLog{Log: g.stores.Log, transport: g.transport, dir: g.dir, withholds: g.withholds}
+	logs := notifyingLog{Log: g.stores.Log, transport: g.transport, dir: g.dir, withheld: g.withholdsLog}
 	start := func() (*raft.Raft, error) {
 		fatal := g.node.fatal
 		return raft.NewRaft(config, g.applier,

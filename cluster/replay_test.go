@@ -27,7 +27,8 @@ func catchesUpBySnapshot(leader, follower *testNode) bool {
 	return g.applier.Installed.Load() > 0
 }
 
-// TestCostlyEntriesAreNotReplayed: a new member and a lagging one get the snapshot if the log would take longer, and only then.
+// TestCostlyEntriesAreNotReplayed: a new member gets the snapshot if the log would take longer, and only then. A lagging member gets the
+// log, because its subscribers and its archive need every entry.
 func TestCostlyEntriesAreNotReplayed(t *testing.T) {
 	t.Parallel()
 	for replay, want := range map[time.Duration]bool{500 * time.Millisecond: false, 5 * time.Second: true} {
@@ -43,8 +44,8 @@ func TestCostlyEntriesAreNotReplayed(t *testing.T) {
 					t.Fatalf("the log begins at %d, so the leader has no choice", first)
 				}
 				c.restart(lagging, nil)
-				if got := catchesUpBySnapshot(leader, lagging); got != want {
-					t.Errorf("a member that lags by %v has been sent a snapshot: %t", replay, got)
+				if catchesUpBySnapshot(leader, lagging) {
+					t.Errorf("a member that lags by %v has been sent a snapshot", replay)
 				}
 				if got := catchesUpBySnapshot(leader, c.add(nil)); got != want {
 					t.Errorf("a new member has been sent a snapshot in place of %v of replay: %t", replay, got)
@@ -77,6 +78,7 @@ func TestRestartedLeaderSendsSnapshot(t *testing.T) {
 }
 
 // TestSnapshotAfterCostlyEntries: a node takes a snapshot as soon as it is quiet, so that a restart need not apply such entries again.
+// It does not do that again soon, because an export of an earlier state needs the older snapshots.
 func TestSnapshotAfterCostlyEntries(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		n := newTestCluster(t, 1, nil).leader()
@@ -87,5 +89,10 @@ func TestSnapshotAfterCostlyEntries(t *testing.T) {
 			t.Fatalf("%d snapshots after little work, or while the node was busy", taken)
 		}
 		redistest.Eventually(t, "a snapshot", func() bool { return n.Status(0).Snapshots == 1 })
+		n.putSlowly(5 * time.Second)
+		time.Sleep(10 * time.Second)
+		if taken := n.Status(0).Snapshots; taken != 1 {
+			t.Errorf("%d snapshots within a minute, want 1", taken)
+		}
 	})
 }

@@ -83,7 +83,7 @@ func (n *Node) openPort(ctx context.Context, data *FirstData) error {
 	if err := n.bind(); err != nil {
 		return err
 	}
-	return n.prepareStores(ctx, data, atOnce)
+	return n.prepareStores(ctx, data, finishWithoutWaiting)
 }
 
 // saveLeaseDuration records in node.json the longest lease that this node may grant, before it grants any. After a start, the

@@ -2,8 +2,6 @@ package cluster
 
 import (
 	"errors"
-	"io"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -23,43 +21,24 @@ type notifyingLog struct {
 	*storage.Log
 	transport *transport.Transport
 	dir       *datadir.Dir // its identity records the confirmed entry
-	// withholds reports whether this node leads, and sends a follower its snapshot in place of the entry at an index.
-	withholds func(index uint64) bool
+	withheld  func() bool  // see group.withholdsLog
 }
 
 // GetLog implements raft.LogStore. For a large entry it may return a stub without the data. The transport and the applier load the data
 // with storage.Log.Fill.
 //
-// Raft sends a snapshot only if it cannot find an entry. So an entry that is withheld is reported as missing, as if the log had been
-// compacted. A leader's Raft reads entries that it has applied only to send them.
+// Raft sends a snapshot only if it cannot find an entry. So if the log is withheld from new members, its first entry is reported as
+// missing, as if it had been compacted. A leader's Raft reads entries that it has applied only to send them.
 func (l notifyingLog) GetLog(index uint64, e *raft.Log) error {
-	if l.withholds(index) {
+	if index == 1 && l.withheld() {
 		return raft.ErrLogNotFound
 	}
 	return l.GetLogOrStub(index, e)
 }
 
-// withholds implements notifyingLog.withholds.
-func (g *group) withholds(index uint64) bool {
-	return g.snapshotter.PrefersSnapshot(index) && g.state.LeadsOthers()
-}
-
-// timedTransfers is the transport's observer of snapshots. Besides reporting them, it measures how long a snapshot takes to be installed at a follower.
-type timedTransfers struct {
-	transport.SnapshotObserver
-	installed func(took time.Duration)
-}
-
-// Sending implements transport.SnapshotObserver.
-func (t timedTransfers) Sending(id raft.ServerID, args *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
-	began := time.Now()
-	data, ended := t.SnapshotObserver.Sending(id, args, data)
-	return data, func(err error) {
-		if err == nil {
-			t.installed(time.Since(began))
-		}
-		ended(err)
-	}
+// withholdsLog reports whether this node leads, and a new member should get its snapshot instead of the log.
+func (g *group) withholdsLog() bool {
+	return g.snapshotter.NewMemberPrefersSnapshot() && g.state.LeadsOthers()
 }
 
 var errLacksConfirmed = errors.New("a node cannot lead before it has the entry with which this one has joined")
@@ -118,7 +97,7 @@ func (g *group) openTransport(libraryLog hclog.Logger) {
 		PositionsExchanged: g.positions.Exchanged,
 		Restart:            func(cause error) { g.fatal(&restartNeeded{cause: cause, immediately: true}) },
 		Fatal:              g.node.fatal,
-		Observer:           timedTransfers{g.loads, g.snapshotter.NoteInstalled},
+		Observer:           g.loads,
 		Name:               g.names.OfID,
 		Log:                g.log,
 		LibraryLog:         libraryLog,

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/redraftdb/redraft/fsm/eviction"
 	"github.com/redraftdb/redraft/fsm/internal/components/evictions"
+	"github.com/redraftdb/redraft/fsm/internal/types/search"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
@@ -11,6 +12,9 @@ type MemoryUse = keyspace.MemoryUse
 
 // Used returns how many bytes the data took after the last entry.
 func (m *Machine) Used() int64 { return m.core().Used() }
+
+// SnapshotBytes returns an approximate upper bound for the size of a snapshot after the last entry.
+func (m *Machine) SnapshotBytes() int64 { return m.Used() + search.Of(m.core()).CacheBytes() }
 
 // Room returns how many more bytes fit into the fullest database, whose arena has a fixed capacity. If the result is negative, the leader
 // must refuse commands that need memory.

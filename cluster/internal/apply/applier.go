@@ -142,7 +142,7 @@ func (a *Applier) Apply(l *raft.Log) any {
 	a.slow.end()
 	a.OnApply(l.Index, head.Timestamp)
 	now := time.Now()
-	a.Snapshotter.NoteApplyTime(l.Index, now.Sub(began))
+	a.Snapshotter.NoteApplyTime(now.Sub(began))
 	clear(a.items)
 	a.LastClock.Store(&proposal.Reading{Timestamp: head.Timestamp, At: now})
 	a.advance(l.Index, len(l.Data))

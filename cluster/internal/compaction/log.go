@@ -103,7 +103,6 @@ func (s *Snapshotter) compact() {
 		return
 	}
 	s.OnCompact(from - 1)
-	s.timeline.forgetBefore(from)
 	s.Log.Debug("compacting logs", "from", first, "to", from-1) // cmd/faults waits for this line
 	_ = s.Stores.Log.DeleteRange(first, from-1)                 // an error stops the node
 }

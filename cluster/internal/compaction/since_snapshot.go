@@ -18,10 +18,10 @@ func (s *Snapshotter) SinceLast() (entries uint64, bytes int64) {
 	return s.sinceSnapshot.entries.Load(), s.sinceSnapshot.bytes.Load()
 }
 
-// NoteApplyTime records how long the Machine took for the entry at index.
-func (s *Snapshotter) NoteApplyTime(index uint64, d time.Duration) {
+// NoteApplyTime records how long the Machine took for an entry.
+func (s *Snapshotter) NoteApplyTime(d time.Duration) {
 	s.sinceSnapshot.nanos.Add(int64(d))
-	s.timeline.add(index, d)
+	s.applyTimes.add(d)
 }
 
 // NoteApplied records that an entry of the given size was applied, and wakes Run if a snapshot is due.
@@ -51,7 +51,7 @@ func (s *Snapshotter) NoteFrozen() (completed func()) {
 
 // NoteRestored resets the counters after the Machine has loaded a snapshot.
 func (s *Snapshotter) NoteRestored() {
-	s.timeline.restart()
+	s.applyTimes.restored.Store(true)
 	s.sinceSnapshot.entries.Store(0)
 	s.sinceSnapshot.bytes.Store(0)
 	s.sinceSnapshot.nanos.Store(0)

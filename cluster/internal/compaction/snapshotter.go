@@ -42,7 +42,7 @@ type Snapshotter struct {
 	space         *SpaceMonitor
 	wake          chan struct{}
 	sinceSnapshot replayCost
-	timeline      timeline
+	applyTimes    applyTimes
 	cancelled     atomic.Pointer[atomic.Bool] // the cancel flag of the snapshot in progress, or nil
 	// requested says that a snapshot has to be taken even if little was applied.
 	requested atomic.Bool
@@ -191,6 +191,9 @@ func (s *Snapshotter) takeIfDue() error {
 	if !s.due() {
 		return nil
 	}
+	if s.isQuietAfterWork() {
+		s.applyTimes.quietAt.Store(new(time.Now()))
+	}
 	return s.Take(s.Tasks.Context())
 }
 
@@ -204,7 +207,7 @@ func (s *Snapshotter) due() bool {
 	bytes := s.sinceSnapshot.bytes.Load()
 	replay := time.Duration(s.sinceSnapshot.nanos.Load())
 	freesSpace := s.space.SnapshotWouldFreeSpace()
-	if entries < s.MaxEntries && bytes < s.snapshotBytes() && !s.shortensRestart(replay) && !freesSpace {
+	if entries < s.MaxEntries && bytes < s.snapshotBytes() && replay < replayLimit && !freesSpace && !s.isQuietAfterWork() {
 		return false
 	}
 	return !s.Sending() || bytes >= urgentFactor*s.snapshotBytes() || freesSpace

@@ -58,7 +58,7 @@ func (m *Member) Moving(group int) bool { return m.Node.Status(group).Moving }
 // OpenGroup implements core.Cluster.
 func (m *Member) OpenGroup(ctx context.Context, o controller.GroupOptions) error {
 	return m.Node.OpenGroup(ctx, cluster.GroupOptions{Number: o.Number, Create: o.Create, Members: o.Members, Admit: o.Admit,
-		Machine: o.Machine, DataBytes: o.Machine.Used, NeedsSpace: o.Machine.NeedsSpace, InitialItems: o.InitialItems})
+		Machine: o.Machine, DataBytes: o.Machine.SnapshotBytes, NeedsSpace: o.Machine.NeedsSpace, InitialItems: o.InitialItems})
 }
 
 // ReadKeptCopy implements core.Cluster.

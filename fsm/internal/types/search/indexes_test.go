@@ -79,6 +79,19 @@ func TestIndexesCountAsMemory(t *testing.T) {
 	}
 }
 
+// TestSnapshotBytesCoverTheCache: a node reserves disk space by this estimate, so it must rise with the level that adds the cache.
+func TestSnapshotBytesCoverTheCache(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLogAt(t, fsm.LevelOnce)
+	l.Says("OK", "FT.CREATE i SCHEMA text TEXT")
+	l.FillHashes(1000)
+	estimate, size := l.M.SnapshotBytes(), len(l.Image())
+	l.Apply(nil, fsm.SetLevel(fsm.LevelProduction))
+	if rise, growth := l.M.SnapshotBytes()-estimate, int64(len(l.Image())-size); growth <= 0 || rise < growth {
+		t.Errorf("the snapshot has grown by %d bytes, and the estimate by %d", growth, rise)
+	}
+}
+
 // TestLongSearchLetsWritesPass: entries are applied while a search runs, and it does not see them.
 func TestLongSearchLetsWritesPass(t *testing.T) {
 	t.Parallel()

@@ -18,8 +18,9 @@ type Search struct {
 	machine *machine.Machine
 
 	// These describe the state after the last entry.
-	building atomic.Bool // an index is incomplete
-	indexed  atomic.Bool // there are indexes
+	building   atomic.Bool  // an index is incomplete
+	indexed    atomic.Bool  // there are indexes
+	cacheBytes atomic.Int64 // see CacheBytes
 }
 
 // Of returns m's Search component.
@@ -53,7 +54,15 @@ func (s *Search) indexes() *catalog.Catalog { return indexesOf(s.machine.State()
 func (s *Search) publish() {
 	s.building.Store(s.indexes().Building())
 	s.indexed.Store(len(s.indexes().All()) > 0)
+	if s.machine.State().Level >= call.LevelProduction {
+		s.cacheBytes.Store(s.indexes().Bytes())
+	} else {
+		s.cacheBytes.Store(0)
+	}
 }
+
+// CacheBytes returns a generous estimate of what the cache of the indexes adds to a snapshot. It takes no lock.
+func (s *Search) CacheBytes() int64 { return s.cacheBytes.Load() }
 
 // Building reports whether an index is incomplete. The leader must then propose BuildIndexes. It takes no lock.
 func (s *Search) Building() bool { return s.building.Load() }

@@ -12,7 +12,7 @@ import (
 // prefixes finds the indexes that cover a key, without visiting the others. The zero value is empty.
 type prefixes struct {
 	indexes btree.Map[string, []*Index] // by prefix
-	longest int                         // no prefix has more bytes
+	longest int                         // no prefix has more bytes. It may be too high, which changes neither the result nor the work
 }
 
 func (p *prefixes) add(x *Index) {

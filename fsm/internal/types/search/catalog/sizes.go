@@ -11,7 +11,7 @@ type sizes struct {
 	contents, definitions int64 // bytes
 	fields                int64
 	prefixes              int64
-	prefixBytes           int64 // only of an index
+	prefixBytes           int64 // the total length of one index's prefixes; not added up for the catalog
 }
 
 // measure updates x.sizes after a change of the definition.

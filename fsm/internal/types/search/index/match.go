@@ -99,7 +99,7 @@ func (s *search) unite(m *match, within *roaring.Bitmap) {
 }
 
 // usesTree reports whether m gets a tree over its operands.
-func (s *search) usesTree(m *match) bool { return s.saves && len(m.Children) > fanout }
+func (s *search) usesTree(m *match) bool { return s.takesShortcuts && len(m.Children) > fanout }
 
 // intersect evaluates each child within the result of the previous children. Children that benefit from having few
 // candidates come last.

@@ -99,7 +99,7 @@ func (c candidate) isClose(m *match) bool {
 		return true
 	}
 	measure := narrowest
-	if c.saves && len(lists) > fewLists {
+	if c.takesShortcuts && len(lists) > fewLists {
 		measure = narrowestOfMany
 	}
 	width, ok := measure(lists, m.Proximity.InOrder, c.meter)

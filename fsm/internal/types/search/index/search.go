@@ -81,7 +81,7 @@ func (s *search) hits(root *match, docs *roaring.Bitmap, o SearchOptions) (hits 
 	s.noteUnlimitedMemory(int64(docs.GetCardinality()) * int64(perHit+perDistance*len(s.distances)))
 	scoring := newScoring(s.view, o)
 	var b *bounds
-	if s.saves && o.Scores && o.Best > 0 {
+	if s.takesShortcuts && o.Scores && o.Best > 0 {
 		b = newBounds(scoring, root, docs)
 	}
 	if b != nil {

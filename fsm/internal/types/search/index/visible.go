@@ -21,9 +21,9 @@ type view struct {
 	meter           *call.Meter
 	memory          quota.Quota // limits a search's memory, which the meter cannot do: a long read may be granted more work indefinitely
 	unlimitedMemory int64       // bytes; see noteUnlimitedMemory
-	// saves allows the shortcuts that change the counted work. All nodes must count the same, so an entry takes them only from
+	// takesShortcuts allows the shortcuts that change the counted work. All nodes must count the same, so an entry takes them only from
 	// call.LevelProduction on.
-	saves bool
+	takesShortcuts bool
 
 	hidden        *slots.Set              // nil for none
 	expired       *roaring.Bitmap         // the documents that have expired as a whole
@@ -35,7 +35,7 @@ type view struct {
 // deadline has passed. ctx.DB must be the database of the index.
 func (x *Index) view(ctx *call.Context) *view {
 	v := &view{Index: x, meter: &ctx.Meter, hidden: ctx.DB.HiddenSlots(), expired: roaring.New()}
-	v.saves = ctx.MayTakeShortcuts()
+	v.takesShortcuts = ctx.MayTakeShortcuts()
 	if x.documents.deadlines.Size().Postings == 0 || ctx.FindsExpired() {
 		return v
 	}
@@ -128,7 +128,7 @@ func (v *view) restrict(docs, within *roaring.Bitmap) *roaring.Bitmap {
 	if within == nil || docs.IsEmpty() {
 		return docs
 	}
-	if v.saves && docs.GetCardinality() < within.GetCardinality() { // the time depends on the smaller set
+	if v.takesShortcuts && docs.GetCardinality() < within.GetCardinality() { // the time depends on the smaller set
 		v.spendSets(docs, docs)
 	} else {
 		v.spendSets(docs, within)
