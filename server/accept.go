@@ -95,7 +95,7 @@ func (s *Server) acceptEach(listener listen.Listener, serve func(net.Conn)) {
 		if err != nil {
 			continue // no busy loop: AcceptConn backs off after an error
 		}
-		serve(conn.Conn)
+		serve(conn.Conn) // the caller makes a resp.Conn with options for this connection
 	}
 }
 

@@ -25,7 +25,8 @@ func (l *clientLimits) connOptions() *resp.Options {
 	return &resp.Options{Limits: &l.input, Received: &bytes.Received, Sent: &bytes.Sent, OnClose: l.connClosed, NameLimits: true}
 }
 
-// byteCounters returns the counters for the traffic of a new client connection.
+// byteCounters returns the counters for the traffic of a new client connection. The number of connections so far picks the stripe, so
+// that successive connections get different ones.
 func (l *clientLimits) byteCounters() *core.ByteCounters {
 	return l.node.Stats.Traffic.Bytes.At(l.node.Stats.Connections.Load())
 }

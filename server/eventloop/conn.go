@@ -12,7 +12,7 @@ type Conn struct {
 	id     uint64
 	serve  func(w *Worker)
 	next   *Conn   // in a queue, whose mutex guards it
-	worker *Worker // the worker that has last called serve
+	worker *Worker // the worker of the current turn, which alone uses this field
 
 	mu           sync.Mutex // locked after the mutexes of the loop and of a worker
 	state        state
@@ -99,8 +99,8 @@ func (c *Conn) Rearm(hasMoreWork bool) {
 	}
 }
 
-// Defer postpones the rest of the turn until the other connections that were ready at the same time have had their turns, as far as the
-// same worker serves them. Then serve is called again for each deferred connection, in the order of the Defer calls. Defer returns false,
+// Defer postpones the rest of the turn until the other connections in the worker's share have had their turns.
+// Then serve is called again for each deferred connection, in the order of the Defer calls. Defer returns false,
 // and does nothing, if no such connection is waiting or deferred, or if the loop has no poller.
 func (c *Conn) Defer() bool { return c.worker.postpone(c) }
 
@@ -185,9 +185,12 @@ func (c *Conn) beginTurn() (hasInput bool) {
 
 // endTurn records that a turn has ended, and reports whether the caller must queue the connection. The caller holds c.mu.
 func (c *Conn) endTurn(wantsAnother bool) (mustQueue bool) {
-	mustQueue = wantsAnother || c.state == servedNotified
+	if wantsAnother || c.state == servedNotified {
+		c.state = queued
+		return true
+	}
 	c.state = resting
-	return mustQueue && c.schedule()
+	return false
 }
 
 // signal sends a value to arrivals. The caller holds c.mu.

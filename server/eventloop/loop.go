@@ -77,7 +77,7 @@ func newLoop(p *poller) *Loop {
 // PollsSockets reports whether the loop can serve a syscall.Conn that is not a Notifier.
 func (l *Loop) PollsSockets() bool { return l.poller != nil }
 
-// Close stops the workers, and waits until they have finished their current turns.
+// Close stops the workers, and waits until they have finished their current shares.
 func (l *Loop) Close() {
 	l.mu.Lock()
 	l.closed = true
@@ -138,7 +138,12 @@ func (l *Loop) poll() {
 	l.mu.Lock()
 	l.polling = false
 	for i := range events {
-		if c := l.conns[id(&events[i])]; c != nil && c.event(disconnected(&events[i])) {
+		c := l.conns[id(&events[i])]
+		if c == nil {
+			continue
+		}
+		mustQueue := c.event(disconnected(&events[i]))
+		if mustQueue {
 			l.ready.push(c)
 		}
 	}

@@ -3,6 +3,7 @@ package changes
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/fsm/changefeed"
@@ -13,7 +14,7 @@ import (
 // every write would wake every such consumer. Its goroutine runs while there are any.
 type sieve struct {
 	service *Service
-	due     chan struct{} // signals a sleeper that has missed a change; capacity 1
+	due     chan struct{} // signals that a new sleeper has missed a change, or that the last one has left; capacity 1
 
 	mu       waitlock.Mutex // held while the feeds are read, because that moves the cursors
 	sleepers []*sleeper
@@ -108,6 +109,9 @@ func (v *sieve) sift(feeds reader.Feeds) (more bool) {
 	return v.running
 }
 
+// sievePatience is how long the sieve waits for another node. No consumer is woken meanwhile.
+const sievePatience = 100 * time.Millisecond
+
 // sievedFeeds is the reader.Feeds of the sieve. After any error, the consumers read for themselves, and find out what is wrong.
 type sievedFeeds struct {
 	*Service
@@ -127,7 +131,7 @@ func (f *sievedFeeds) Frames(group int, offset uint64) ([]byte, error) {
 		}
 		return frames, err
 	}
-	ctx, cancel := context.WithTimeout(f.node.Ctx, peerTimeout)
+	ctx, cancel := context.WithTimeout(f.node.Ctx, sievePatience)
 	defer cancel()
 	frames, _, err := f.fetchFrames(ctx, group, offset)
 	return frames, err

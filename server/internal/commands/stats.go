@@ -9,7 +9,7 @@ import (
 
 // Stats counts the calls of one command.
 type Stats struct {
-	// Shared has what is counted rarely or by one goroutine at a time, and the histogram, whose buckets spread its writers out.
+	// Shared counts the rejected and failed calls, the calls that scripts make, and the histogram of execution times.
 	Shared stats.Command
 
 	stripes stripe.Set[stats.Command] // only for Calls and Nanos
@@ -24,7 +24,7 @@ func (s *Stats) AddCalls(writer uint64, calls int, ns int64) {
 
 // Calls returns the number of calls, and their total execution time.
 func (s *Stats) Calls() (calls uint64, took time.Duration) {
-	calls = s.Shared.Calls.Load()
+	calls, took = s.Shared.Calls.Load(), time.Duration(s.Shared.Nanos.Load())
 	for own := range s.stripes.All() {
 		calls += own.Calls.Load()
 		took += time.Duration(own.Nanos.Load())

@@ -46,9 +46,10 @@ func gates(clusterGates ...gate) []gate {
 // passGates applies the checks to a command. It returns the error text for the client, or an empty string.
 //
 // A run is a sequence of calls of one command that have arrived together, and join one request. They all could have been checked at the
-// same instant. So the checks that do not look at the arguments are made only for the first call.
+// same instant. So the checks that do not look at the arguments are made only for the first call. A change of the ACL users
+// ends the run.
 func (s *session) passGates(e *commands.Info, args [][]byte) string {
-	continuesRun := s.batch.run == e
+	continuesRun := s.batch.run == e && s.client.Rights.Access == s.node.Access()
 	s.batch.run = nil
 	for _, g := range s.host.gates {
 		if continuesRun && !g.eachCall {

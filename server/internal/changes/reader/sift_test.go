@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"bytes"
 	"errors"
 	"strconv"
 	"testing"
@@ -73,11 +74,15 @@ func TestSiftSkipsNothingWanted(t *testing.T) {
 	}
 }
 
-// exactFeeds is a calm world whose heads are always current.
+// exactFeeds is a calm world whose heads are always current, and whose frames come all at once.
 type exactFeeds struct{ *world }
 
 func (f exactFeeds) Head(group int, _ bool) (changefeed.Head, error) {
 	return f.world.Head(group, true)
+}
+
+func (f exactFeeds) Frames(group int, offset uint64) ([]byte, error) {
+	return f.groups[group].feed.Frames[offset:], nil
 }
 
 func TestSiftWakes(t *testing.T) {
@@ -111,6 +116,40 @@ func TestSiftWakes(t *testing.T) {
 		}
 		if !c.woken && cursor.joinsAfter != c.record.Transaction.Serial {
 			t.Errorf("%s: the cursor would show the marks of transactions after %d", name, cursor.joinsAfter)
+		}
+	}
+}
+
+// TestSiftIsBounded: a consumer whose filter takes long, or that is far behind, reads for itself. Otherwise it would delay the others.
+func TestSiftIsBounded(t *testing.T) {
+	t.Parallel()
+	longKey := bytes.Repeat([]byte("a"), 100)
+	for name, c := range map[string]struct {
+		pattern string
+		record  changefeed.Record
+		count   int
+		woken   bool
+	}{
+		"a few keys":      {"*aaaaab", changefeed.Record{Key: longKey}, 5, false},
+		"a costly filter": {"*aaaaab", changefeed.Record{Key: longKey}, 100, true},
+		"a cheap filter":  {"b*", changefeed.Record{Key: longKey}, 100, false},
+		"many records":    {"b*", changefeed.Record{Key: []byte("a")}, maxSiftWork + 1, true},
+		"fewer bytes":     {"b*", changefeed.Record{Key: bytes.Repeat(longKey, 10)}, maxSiftBytes / 2000, false},
+		"many bytes":      {"b*", changefeed.Record{Key: bytes.Repeat(longKey, 10)}, maxSiftBytes / 1000, true},
+	} {
+		w := newWorld(0)
+		w.calm = true
+		w.groups[0].feed.History = 1
+		c.record.Kind = changefeed.Write
+		for range c.count {
+			w.groups[0].feed.Write(&c.record)
+		}
+		w.groups[0].endEntry()
+		cursor := &Cursor{groups: []*progress{{stage: opened}}}
+		waiter := (&Reader{Filter: Filter{Pattern: []byte(c.pattern)}}).Waiter(cursor, 0)
+		Sift(exactFeeds{w}, []*Waiter{waiter})
+		if waiter.Woken != c.woken {
+			t.Errorf("%s: woken is %t, want %t", name, waiter.Woken, c.woken)
 		}
 	}
 }
