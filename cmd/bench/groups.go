@@ -42,8 +42,11 @@ func (c *cluster) locateKeys(keys int) {
 func (c *cluster) readLeaders() error {
 	answer, err := c.nodes[0].Ask(time.Second, "RAFT", "GROUPS")
 	groups, _ := answer.([]any)
-	if err != nil || len(groups) != len(c.nodes)+1 {
-		return errors.Join(errors.New("not every node has a group"), err)
+	if err != nil {
+		return err
+	}
+	if len(groups) != len(c.nodes)+1 {
+		return fmt.Errorf("there are %d data groups for %d nodes", len(groups)-1, len(c.nodes))
 	}
 	for _, g := range groups[1:] {
 		fields, _ := g.([]any)
@@ -55,8 +58,12 @@ func (c *cluster) readLeaders() error {
 			field("leader") != field("home") {
 			return fmt.Errorf("a group has not settled: %v", g)
 		}
+		leader := fmt.Sprint(field("leader"))
+		if c.rtt > 0 {
+			leader = strings.Replace(leader, delayedHost, directHost, 1)
+		}
 		for slot := range groupSlots.Slots() {
-			c.leaders[slot] = strings.Replace(fmt.Sprint(field("leader")), delayedHost, directHost, 1)
+			c.leaders[slot] = leader
 		}
 	}
 	return nil

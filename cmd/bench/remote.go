@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/redraftdb/redraft/cmd/faults/node"
@@ -16,7 +17,7 @@ import (
 const passwordVariable = "REDISCLI_AUTH"
 
 const remoteHelp = `throughput also measures servers that are already running: SYSTEM@HOST:PORT[+HOST:PORT…], with the address of each node.
-They must have no keys, and keep those that the workloads write. Their password is in the environment variable ` + passwordVariable + `.
+Database 0 must be empty, and bench does not delete the keys that it writes. The password is taken from ` + passwordVariable + `.
 `
 
 // isRemote reports whether the name of a system has the addresses of running servers.
@@ -32,56 +33,91 @@ func attach(o *options, label string) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{system: s, label: label, password: o.password}
+	c := &cluster{system: s, remote: true, password: o.password}
 	for addr := range strings.SplitSeq(addrs, "+") {
 		if _, _, err := net.SplitHostPort(addr); err != nil {
 			return nil, fmt.Errorf("%q is not HOST:PORT", addr)
 		}
-		n := &node.Node{ID: addr, Addr: addr, Dialer: c.dialWithPassword}
-		if err := checkEmpty(n); err != nil {
-			return nil, fmt.Errorf("%s: %w", addr, err)
-		}
-		c.nodes = append(c.nodes, n)
+		c.nodes = append(c.nodes, &node.Node{ID: addr, Addr: addr, Dialer: c.dialWithPassword})
+	}
+	if err := c.checkServers(); err != nil {
+		return nil, err
+	}
+	if c.spread {
+		err = c.findGroups(o.keys)
+	} else {
+		err = c.findLeader()
 	}
 	c.label = name + "@" + c.nodes[0].Addr
-	if c.spread {
-		if err := c.readLeaders(); err != nil {
-			return nil, fmt.Errorf("%w; each node must lead one group, as after RAFT SPREAD", err)
+	return c, err
+}
+
+// checkServers returns an error if two addresses lead to the same server, or if a server has keys, which the workloads might overwrite.
+func (c *cluster) checkServers() error {
+	addrOf := map[string]string{} // by the server's run_id
+	for _, n := range c.nodes {
+		size, err := n.Ask(replyTimeout, "DBSIZE")
+		switch {
+		case err != nil && strings.HasPrefix(err.Error(), "NOAUTH"):
+			return fmt.Errorf("%s needs a password; set %s", n.Addr, passwordVariable)
+		case err != nil:
+			return fmt.Errorf("%s: %w", n.Addr, err)
+		case size != int64(0):
+			return fmt.Errorf("database 0 of %s is not empty, and the workloads might overwrite its keys. "+
+				"If they are from an earlier run, delete them with FLUSHDB", n.Addr)
 		}
-		c.locateKeys(o.keys)
-		return c, c.checkLeadersAreNamed()
+		id, err := infoField(n, "server", "run_id")
+		if err != nil {
+			return fmt.Errorf("%s: %w", n.Addr, err)
+		}
+		if other, ok := addrOf[id]; ok {
+			return fmt.Errorf("%s and %s are the same server", other, n.Addr)
+		}
+		addrOf[id] = n.Addr
 	}
-	return c, c.putLeaderFirst()
+	return nil
 }
 
-// checkEmpty returns an error if a server has keys, which the workloads might overwrite.
-func checkEmpty(n *node.Node) error {
-	size, err := n.Ask(replyTimeout, "DBSIZE")
-	if err == nil && size != int64(0) {
-		err = fmt.Errorf("it has %v keys, which the workloads might overwrite; use an empty server", size)
+// findGroups finds the leader of each key in a sharded cluster.
+func (c *cluster) findGroups(keys int) error {
+	if err := c.readLeaders(); err != nil {
+		return fmt.Errorf("%w; list all nodes, and let each lead one group, as after `redraft spread`", err)
 	}
-	return err
-}
-
-// checkLeadersAreNamed returns an error if a leader announces an address that the user has not named. Its keys would get no load.
-func (c *cluster) checkLeadersAreNamed() error {
+	c.locateKeys(keys)
 	for addr := range c.keysAt {
-		if !slices.Contains(c.addrs(), addr) {
+		if !slices.Contains(c.addrs(), addr) { // its keys would get no load
 			return fmt.Errorf("a group is led by %s; name each node by the address that it announces", addr)
 		}
 	}
 	return nil
 }
 
-// putLeaderFirst makes the leader, or the master, the first node.
-func (c *cluster) putLeaderFirst() error {
-	leader, err := c.leader()
-	for i, n := range c.nodes {
-		if n == leader {
-			c.nodes[0], c.nodes[i] = c.nodes[i], c.nodes[0]
-		}
+// findLeader makes the leader, or the master, the first node. The other nodes must be all of its replicas.
+func (c *cluster) findLeader() error {
+	leaders := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node.Node) bool { return !leads(n) })
+	if len(leaders) != 1 {
+		return fmt.Errorf("%d of these nodes are leaders, instead of one; list all nodes of one cluster", len(leaders))
 	}
-	return err
+	i := slices.Index(c.nodes, leaders[0])
+	c.nodes[0], c.nodes[i] = c.nodes[i], c.nodes[0]
+	replicas, err := infoField(c.nodes[0], "replication", "connected_slaves")
+	switch {
+	case err != nil:
+		return err
+	case replicas != strconv.Itoa(len(c.nodes)-1):
+		return fmt.Errorf("the leader has %s replicas, but %d are listed; list all nodes of one cluster", replicas, len(c.nodes)-1)
+	case len(c.nodes) <= c.replicas:
+		return fmt.Errorf("%s needs a replica", c.name)
+	}
+	return nil
+}
+
+// checkLeader returns an error if the leader of running servers has changed, because the workloads would then measure a follower.
+func (c *cluster) checkLeader() error {
+	if c.remote && !c.spread && !leads(c.nodes[0]) {
+		return fmt.Errorf("%s is no longer the leader", c.nodes[0].Addr)
+	}
+	return nil
 }
 
 // dialWithPassword is a node.Dialer that logs in.

@@ -8,6 +8,14 @@ import (
 // startAll starts the systems with the given names. Even if it fails, it returns the clusters that have started, so that the caller can
 // stop them.
 func startAll(o *options, names []string) (clusters []*cluster, err error) {
+	for _, name := range names { // check all running servers before any of them gets keys
+		if !isRemote(name) {
+			continue
+		}
+		if _, err := attach(o, name); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
 	for _, name := range names {
 		c, err := start(o, name)
 		if err != nil {

@@ -45,6 +45,9 @@ func systemNamed(name string) (system, error) {
 			return s, nil
 		}
 	}
+	if strings.Contains(name, ":") {
+		return system{}, fmt.Errorf("%q is not a system; write addresses as in redraft@HOST:PORT+HOST:PORT", name)
+	}
 	return system{}, fmt.Errorf("there is no system %q; bench -help lists them", name)
 }
 
@@ -64,6 +67,7 @@ type cluster struct {
 	flags    []string // more flags for redraft
 	dir      string
 	password string
+	remote   bool                // the user has started the nodes; see attach
 	nodes    []*node.Node        // the first node is the initial leader
 	keysAt   map[string][]int32  // see load.Options.KeysAt; nil unless the system is spread
 	leaders  [slots.Count]string // the address of each slot's leader, if the system is spread
@@ -252,9 +256,15 @@ func (c *cluster) addrs() []string {
 // leader returns the node that calls itself master.
 func (c *cluster) leader() (*node.Node, error) {
 	for _, n := range c.nodes {
-		if role, err := n.Ask(time.Second, "ROLE"); err == nil && fmt.Sprint(role.([]any)[0]) == "master" {
+		if leads(n) {
 			return n, nil
 		}
 	}
 	return nil, errors.New("no node is a master")
+}
+
+// leads reports whether a node calls itself master.
+func leads(n *node.Node) bool {
+	role, err := n.Ask(time.Second, "ROLE")
+	return err == nil && fmt.Sprint(role.([]any)[0]) == "master"
 }

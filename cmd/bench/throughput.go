@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -124,7 +125,10 @@ func throughput(o *options, names, chosen []string) error {
 	width := labelWidth(names)
 	printHeading(width)
 	for _, w := range list {
-		samples, err := inRounds(o, names, func(i int) (sample, error) { return measure(o, w, clusters[i]) })
+		samples, err := inRounds(o, names, func(i int) (sample, error) {
+			s, err := measure(o, w, clusters[i])
+			return s, cmp.Or(err, clusters[i].checkLeader())
+		})
 		if err != nil {
 			return fmt.Errorf("%s on %w", w.name, err)
 		}

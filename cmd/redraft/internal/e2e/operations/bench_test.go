@@ -44,6 +44,9 @@ func testBenchOnOtherHosts(t *harness.T) {
 
 	expectRefusal("WRONGPASS", "wrong", "throughput", system, "R1")
 	expectRefusal("only with throughput", "PASSWORD", "failover", system)
+	expectRefusal("set REDISCLI_AUTH", "", "throughput", system, "R1")
+	expectRefusal("are the same server", "PASSWORD", "throughput", system+"+"+nodes[0].Addr, "R1")
+	expectRefusal("list all nodes", "PASSWORD", "throughput", system+",redraft@"+nodes[0].Addr, "R1") // and the first system stays empty
 	out, err := bench("PASSWORD", "throughput", system, "W2", "R3")
 	for _, workload := range []string{"W2", "R3"} {
 		// The columns: a rate above 0, two latencies, CPU time above 0 on all nodes and on the first, and no errors.
@@ -57,5 +60,5 @@ func testBenchOnOtherHosts(t *harness.T) {
 			t.Errorf("%s has served no GET:\n%v", p.Name, stats)
 		}
 	}
-	expectRefusal("it has 1000 keys", "PASSWORD", "throughput", system, "R1")
+	expectRefusal("is not empty", "PASSWORD", "throughput", system, "R1")
 }
