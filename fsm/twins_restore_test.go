@@ -13,7 +13,7 @@ import (
 // that no result of Apply depends on the difference.
 var mayDifferAfterRestore = []string{
 	// Their layout in memory depends on their history. TestTwins compares their contents and their behavior.
-	"call.State.Databases", "call.State.Blocked", "once.Store", "watch.Changes", "catalog.Index.Index",
+	"call.State.Databases", "call.State.Blocked", "once.Store", "watch.Changes", "catalog.Index.Index", "catalog.Catalog.prefixes",
 	// They are set before each use.
 	"call.State.Sent", "call.State.Observed", "replication.Stream.itemStart", "replication.Stream.selectStart", "state.State.AccessTime",
 	// They belong to one node.

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// This file measures servers that the user has started. Their system is named as in redraft@10.0.0.1:6379+10.0.0.2:6379+10.0.0.3:6379.
+// This file measures servers that the user has started. Their system is named as in redraft@192.0.2.1:6379+192.0.2.2:6379+192.0.2.3:6379.
 
 // passwordVariable is the environment variable with the password of such servers. redis-cli, which runs one workload, reads it too.
 const passwordVariable = "REDISCLI_AUTH"

@@ -59,6 +59,7 @@ func (c *Catalog) note(key []byte) {
 		c.changed = append(c.changed, bytes.Clone(key))
 	}
 	clear(c.covering)
+	c.covering = c.covering[:0]
 }
 
 // Covering returns the indexes that cover a key, sorted by name, and the work of finding them. c must not be a frozen copy.
