@@ -56,6 +56,9 @@ func (c *consumer) follow() error {
 		if blocks {
 			options = append(options, "BLOCK", "100")
 		}
+		if blocks && rnd.IntN(2) == 0 { // a consumer with a filter waits in a different way
+			options = append(options, "MATCH", "*")
+		}
 		admitted := c.m.admitted.Load()
 		p, err := c.read(300*time.Millisecond+c.m.upTo(2*time.Second), options...)
 		switch {
