@@ -426,7 +426,7 @@ bench: build references ## what docs/reference/performance.md reports, beside Re
 	$(GO) run ./cmd/bench -rounds 5 -for 2s once redraft W2
 	$(GO) run ./cmd/bench node-memory redraft,redraft-3,redraft-6
 	$(GO) run ./cmd/bench -redis-version 8.6 memory redis-none=$(REFERENCES)/redis-8.6/redis-server,redraft-one
-	$(GO) run ./cmd/bench -rounds 5 files redis-none,redraft-one
+	$(GO) run ./cmd/bench -rounds 11 files redis-none,redraft-one
 	$(GO) run ./cmd/bench -rounds 5 latency redis-none,redis-always,redraft-one
 	$(GO) run ./cmd/bench sizes redis-none,redraft-one,redraft
 	$(GO) run ./cmd/bench -for 2s json redraft
