@@ -3,7 +3,6 @@ package harness
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -103,7 +102,6 @@ func (p *Node) Talk() func(line, want string) {
 	p.T.Cleanup(func() { _ = c.Close() })
 	return func(line, want string) {
 		p.T.Helper()
-		_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
 		if got := fmt.Sprint(c.Do(strings.Fields(line)...)); !strings.Contains(got, want) {
 			p.T.Fatalf("%s: %s: got %s, want %s", p.Name, line, got, want)
 		}

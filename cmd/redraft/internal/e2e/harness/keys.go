@@ -42,7 +42,6 @@ func (c *SpreadCluster) EachKey(p *Node, n int, request func(key, value string) 
 		}
 		for i, began := first, time.Now(); i < n; {
 			words, want := request(Key(i), Value(i))
-			_ = conn.SetDeadline(time.Now().Add(redistest.Timeout))
 			switch got, err := conn.Do(words...); {
 			case err == nil && got == want:
 				i += clients

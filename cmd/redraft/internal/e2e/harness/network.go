@@ -63,13 +63,18 @@ func (t *T) Listen() net.Listener {
 	return l
 }
 
-// Connect connects a client to a server. The connection times out after redistest.Timeout.
+// Connect connects a client to a server. Each command times out after redistest.Timeout, unless the test sets a deadline.
 func (t *T) Connect(addr string) (*client.Conn, error) { return connect(t, addr, nil) }
 
 func connect(dialer client.Dialer, addr string, tlsConfig *tls.Config) (*client.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), redistest.Timeout)
 	defer cancel()
-	return client.Dial(ctx, dialer, addr, tlsConfig)
+	c, err := client.Dial(ctx, dialer, addr, tlsConfig)
+	if err != nil {
+		return nil, err
+	}
+	c.Conn = &renewingConn{Conn: c.Conn}
+	return c, nil
 }
 
 // HTTP returns a client for the network of the test. It opens a new connection for each request.

@@ -180,7 +180,7 @@ func (p *Node) Stop() {
 	}
 }
 
-// Connect connects a client to the node. The connection times out after redistest.Timeout.
+// Connect connects a client to the node. Each command times out after redistest.Timeout, unless the test sets a deadline.
 func (p *Node) Connect() (*client.Conn, error) {
 	var dialer client.Dialer = p.T
 	if p.On != nil {

@@ -60,7 +60,6 @@ func (w *Writers) write(id int) {
 			words = []string{"INCR", counterKey}
 			w.started.Add(1)
 		}
-		_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
 		_, err := c.Do(words...)
 		switch verdict(err) {
 		case acknowledged:

@@ -283,7 +283,6 @@ redis.call('HPEXPIRE', 'sessions', 3600000, 'FIELDS', 1, 'long' .. n % 50)
 	}
 	defer func() { _ = c.Close() }()
 	for !a.end.Load() {
-		_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
 		n, err := c.Do("EVAL", script+"return n", "0")
 		if err != nil {
 			return err

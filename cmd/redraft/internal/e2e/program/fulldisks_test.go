@@ -58,7 +58,6 @@ func testOverwritingOnSmallDisks(t *harness.T) {
 	}
 	defer c.Close()
 	for i := range harness.Size(150, 600) {
-		_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
 		if _, err := c.Do("SET", "key"+strconv.Itoa(i%20), megabyte(i)); err != nil {
 			allUp(t, nodes)
 			t.Fatalf("write %d: %v", i, err)
@@ -79,7 +78,6 @@ func fill(t *harness.T, nodes []*harness.Node, p *harness.Node, prefix string) (
 	defer c.Close()
 	var since time.Time // when the current key was refused for the first time
 	for i := 0; i < 400; {
-		_ = c.SetDeadline(time.Now().Add(redistest.Timeout)) // per write, because on a busy machine all of them together take longer
 		_, err := c.Do("SET", prefix+strconv.Itoa(i), megabyte(i))
 		switch {
 		case err == nil:

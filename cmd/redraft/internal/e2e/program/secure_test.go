@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/identity/authority"
+	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // TestTLSCluster runs three nodes with TLS on all ports. Nodes with a certificate from another CA, and nodes that only have the secret,
@@ -129,7 +130,7 @@ func testRejectedJoins(t *harness.T, nodes []*harness.Node, ca, other *authority
 func renewCertificates(t *harness.T, nodes []*harness.Node, ca *authority.Authority) {
 	t.Helper()
 	serial := func(p *harness.Node) string {
-		c, err := p.Connect()
+		c, err := client.Dial(t.Context(), t, p.Addr, p.TLS)
 		if err != nil {
 			t.Fatal(err)
 		}

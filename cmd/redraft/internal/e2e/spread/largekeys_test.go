@@ -144,7 +144,6 @@ func (w *workload) timed(p *harness.Node, key string, lines ...string) (longest 
 }
 
 func runLines(conn *client.Conn, names *strings.Replacer, lines []string) error {
-	_ = conn.SetDeadline(time.Now().Add(redistest.Timeout))
 	_, err := conn.Write(harness.Encode(strings.Split(names.Replace(strings.Join(lines, "\n")), "\n")...))
 	for i := 0; i < len(lines) && err == nil; i++ {
 		_, err = conn.Receive()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
-	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestLongReadsWhileSlotMoves: a read on a view sees one state, which has all acknowledged writes. The clients use the leader, the
@@ -34,7 +33,6 @@ func testLongReadsWhileSlotMoves(t *harness.T) {
 		}
 		t.Cleanup(func() { _ = conn.Close() })
 		do := func(words ...string) string {
-			_ = conn.SetDeadline(time.Now().Add(redistest.Timeout))
 			reply, err := conn.Do(words...)
 			if err != nil {
 				return err.Error()
