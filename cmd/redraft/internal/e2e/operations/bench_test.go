@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestBenchOnOtherHosts runs cmd/bench on one machine, against a cluster with a password on three others.
@@ -24,6 +25,10 @@ func testBenchOnOtherHosts(t *harness.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	nodes := startOnMachines(t, machines[:3])
+	redistest.Eventually(t, "the leader to count both followers", func() bool { // it asks for their status once a second
+		info, _ := nodes[0].Authorized("INFO", "replication")
+		return strings.Contains(fmt.Sprint(info), "connected_slaves:2")
+	})
 	system := fmt.Sprintf("redraft@%s+%s+%s", nodes[2].Addr, nodes[1].Addr, nodes[0].Addr) // the leader need not come first
 	bench := func(password string, args ...string) (output string, err error) {
 		var out strings.Builder
