@@ -143,6 +143,30 @@ func TestInternalCommandsHaveNoRules(t *testing.T) {
 	}
 }
 
+// TestCaseOfFirstArguments checks that nodes agree on a rule whichever version of Go has built them.
+func TestCaseOfFirstArguments(t *testing.T) {
+	t.Parallel()
+	table := testTable(t)
+	for _, c := range []struct {
+		a, b string
+		same bool
+	}{
+		{"abc", "ABC", true},
+		{"λόγος", "ΛΌΓΟΣ", true},
+		{"\u0264", "\uA7CB", false}, // a pair since Unicode 16
+		{"\uFB05", "\uFB06", false}, // folded since Unicode 15.1
+	} {
+		s := user(t, table, "+select|"+c.a).selectors[0]
+		if got := s.allows(table.Named("select"), [][]byte{[]byte("select"), []byte(c.b)}); got != c.same {
+			t.Errorf("the rule for %+q allows %+q: got %t, want %t", c.a, c.b, got, c.same)
+		}
+		s = user(t, table, "+select|"+c.a+" +select|"+c.b).selectors[0]
+		if got := s.firstArguments(table.Named("select")); (len(got) == 1) != c.same {
+			t.Errorf("the rules for %+q and %+q: got %+q", c.a, c.b, got)
+		}
+	}
+}
+
 // TestRulesDoNotAccumulate checks that the number of a user's rules does not grow with each change.
 func TestRulesDoNotAccumulate(t *testing.T) {
 	t.Parallel()

@@ -3,7 +3,8 @@ package acl
 import (
 	"slices"
 	"strings"
-	"unicode"
+
+	"github.com/redraftdb/redraft/fsm/internal/lettercase"
 )
 
 // index finds the rules of a selector while they are being changed. Without it each new rule would be compared with all
@@ -105,19 +106,8 @@ func (s *selector) finishChanges() {
 	}
 }
 
-// folded returns the same text for all names that strings.EqualFold considers equal.
-func folded(name string) string {
-	return strings.Map(func(c rune) rune {
-		smallest := c
-		for f := unicode.SimpleFold(c); f != c; f = unicode.SimpleFold(f) {
-			smallest = min(smallest, f)
-		}
-		if 'A' <= smallest && smallest <= 'Z' {
-			smallest += 'a' - 'A' // most names are in lower case and do not change
-		}
-		return smallest
-	}, name)
-}
+// folded returns the same text for all names that differ only in case.
+func folded(name string) string { return strings.Map(lettercase.Fold, name) }
 
 func setOf(texts []string) map[string]bool {
 	set := make(map[string]bool, len(texts))

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/lettercase"
 )
 
 // selector is a set of permissions that belong together.
@@ -231,7 +232,7 @@ func (s *selector) allows(spec *command.Spec, args [][]byte) bool {
 		if r.covers(spec) {
 			return r.allow
 		}
-		if arg, ok := r.firstArgument(spec); ok && len(args) > 1 && strings.EqualFold(string(args[1]), arg) {
+		if arg, ok := r.firstArgument(spec); ok && len(args) > 1 && lettercase.EqualFold(string(args[1]), arg) {
 			return true
 		}
 	}

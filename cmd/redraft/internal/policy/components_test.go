@@ -56,7 +56,7 @@ func importsOfComponent(name string) (may []string, ok bool) {
 		"scripting":  {c + "replicas"},
 		"source":     {c + "waiting", "fsm/internal/types/search/foreign"},
 		"tickets":    {c + "waiting", "fsm/internal/once", "fsm/internal/seeded"},
-		"tokens":     {c + "scripting", c + "source", c + "transactions", "fsm/internal/once"},
+		"tokens":     {c + "scripting", c + "source", c + "transactions", "fsm/internal/lettercase", "fsm/internal/once"},
 		"topology":   {c + "waiting"},
 		"uploads":    {c + "feed", c + "transactions"},
 		"waiting":    {c + "transactions", "fsm/internal/once"},

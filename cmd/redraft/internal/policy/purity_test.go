@@ -37,6 +37,9 @@ func TestDeterministic(t *testing.T) {
 				if f.name == words && (path == "unsafe" || path == "sync/atomic") || path == "unsafe" && slices.Contains(insight, f.name) {
 					continue
 				}
+				if path == "unicode" {
+					t.Errorf("%s imports unicode, whose tables change with the version of Go; see package lettercase", f.name)
+				}
 				for _, b := range banned {
 					if path == b || strings.HasPrefix(path, b+"/") {
 						t.Errorf("%s imports %s, which is not deterministic", f.name, path)

@@ -26,7 +26,7 @@ func typeImports() map[string][]string {
 		search + "/vector/kernel": nil,
 
 		search + "/quota":   nil,
-		search + "/text":    values(),
+		search + "/text":    values("fsm/internal/lettercase"),
 		search + "/posting": values(),
 		search + "/schema":  values(search+"/text", search+"/vector", search+"/expr", search+"/quota", json+"/jsonpath"),
 		search + "/query":   values(search+"/text", search+"/vector", search+"/expr", search+"/schema", "fsm/geo"),

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/lettercase"
 	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
@@ -37,7 +38,7 @@ func (t *Token) Add(spec *command.Spec, db int, args [][]byte) {
 		name = "script " + lua.Digest(args[1])
 		rest = args[2:]
 	case spec.Script == command.ByDigest:
-		name = "script " + string(bytes.ToLower(args[1]))
+		name = "script " + string(bytes.Map(lettercase.Lower, args[1]))
 		rest = args[2:]
 	case spec.Parent() != nil:
 		rest = args[2:]

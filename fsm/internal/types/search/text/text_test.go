@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"unicode"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
 )
@@ -26,15 +25,6 @@ func TestWords(t *testing.T) {
 		}
 		if got := strings.Join(words, " "); got != c[1] {
 			t.Errorf("%q: got %q, want %q", c[0], got, c[1])
-		}
-	}
-}
-
-// TestLower allows later versions of Unicode to have more letters.
-func TestLower(t *testing.T) {
-	for r := range rune(0x20000) {
-		if got := lowerRune(r); got != unicode.ToLower(r) && (got != r || unicode.Version == "15.0.0") {
-			t.Fatalf("%U becomes %U", r, got)
 		}
 	}
 }
