@@ -19,7 +19,7 @@ EXPOSE 6379 16379
 HEALTHCHECK --interval=2s --timeout=2s --start-period=5s CMD ["/redraft", "ping", "--host", "localhost"]
 ENTRYPOINT ["/redraft", "--dir", "/data"]
 
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

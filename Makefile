@@ -45,11 +45,11 @@ KEEP   ?=
 BUG    ?=
 BUGS   ?=
 
-STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.7.0
-ERRCHECK    := github.com/kisielk/errcheck@v1.20.0
+STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+ERRCHECK    := github.com/kisielk/errcheck@v1.30.0
 INEFFASSIGN := github.com/gordonklaus/ineffassign@v0.2.0
 
-HELM_VERSION := v4.3.2
+HELM_VERSION := v4.3.3
 HELM         := .cache/helm-$(HELM_VERSION)/helm
 
 .PHONY: help
@@ -205,9 +205,7 @@ RACE_PACKAGES := ./cluster ./cluster/internal/... ./cmd/faults/internal/simulato
 RACE_SLOW_TESTS := CatchUpWithLargeEntries LogBounded ShortDisks
 RACE_SLOW := '^Test($(subst $() ,|,$(RACE_SLOW_TESTS)))$$'
 
-# With several processors, the race detector of Go 1.26 crashes now and then under testing/synctest: the timers of a bubble share one
-# context of the detector (golang/go#78156). Hence -cpu 1.
-RACE_TEST := GORACE="atexit_sleep_ms=0 $$GORACE" $(GO_RACE) $(GOTEST) -race -cpu 1 -short -p 3 -parallel 2 -timeout 30m
+RACE_TEST := GORACE="atexit_sleep_ms=0 $$GORACE" $(GO_RACE) $(GOTEST) -race -short -p 3 -parallel 2 -timeout 30m
 
 .PHONY: race
 race: ## cluster, whole nodes and the simulator under the race detector, without the longest tests

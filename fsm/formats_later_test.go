@@ -170,17 +170,17 @@ func TestFormatsLater(t *testing.T) {
 // unsupportedValues has the text of the error in the field want. The last ones cannot be skipped.
 func unsupportedValues() (skippable, unknown []laterValue) {
 	return []laterValue{
-			{"module", 9, "\xfc" + rdbTime(later), "\x07" + moduleID + moduleParts, "a value of the module type TSDB-TYPE (type 7)"},
-			{"array", 14, "", "\x1c\x04\x01\x09\x00\x00\x01s\x01\x01" + rdbTime(1) + "\x02\x02" + rdbTime(2) + "\x07\x03\x01t", "an array (type 28)"},
-			{"bitmap", 17, "", "\x21\x10\x03abc", "a compressed bitmap (type 33)"},
-			{"small set", 17, "", "\x22" + rdbTime(5) + rdbPack("a 5"), "a set with deadlines of members (type 34)"},
-			{"set", 17, "", "\x23" + rdbTime(5) + "\x02\x01\x01a\x00\x01b", "a set with deadlines of members (type 35)"},
-			{"rate limiter", 17, "", "\x24" + rdbLong(later), "a rate limiter (type 36)"},
-			{"path hash", 81, "", "\x17\x02\x01p\x01\x01f\x01v\x01q\x00", "a path hash (type 23)"},
-		}, []laterValue{
-			{"early module", 8, "", "\x06" + moduleID + "\x05", "a value of the module type TSDB-TYPE (type 6)"},
-			{"Valkey's set", 82, "", "\x18\x01\x01a" + rdbTime(-1), "a set with deadlines of members (type 24)"},
-		}
+		{"module", 9, "\xfc" + rdbTime(later), "\x07" + moduleID + moduleParts, "a value of the module type TSDB-TYPE (type 7)"},
+		{"array", 14, "", "\x1c\x04\x01\x09\x00\x00\x01s\x01\x01" + rdbTime(1) + "\x02\x02" + rdbTime(2) + "\x07\x03\x01t", "an array (type 28)"},
+		{"bitmap", 17, "", "\x21\x10\x03abc", "a compressed bitmap (type 33)"},
+		{"small set", 17, "", "\x22" + rdbTime(5) + rdbPack("a 5"), "a set with deadlines of members (type 34)"},
+		{"set", 17, "", "\x23" + rdbTime(5) + "\x02\x01\x01a\x00\x01b", "a set with deadlines of members (type 35)"},
+		{"rate limiter", 17, "", "\x24" + rdbLong(later), "a rate limiter (type 36)"},
+		{"path hash", 81, "", "\x17\x02\x01p\x01\x01f\x01v\x01q\x00", "a path hash (type 23)"},
+	}, []laterValue{
+		{"early module", 8, "", "\x06" + moduleID + "\x05", "a value of the module type TSDB-TYPE (type 6)"},
+		{"Valkey's set", 82, "", "\x18\x01\x01a" + rdbTime(-1), "a set with deadlines of members (type 24)"},
+	}
 }
 
 // TestFormatsUnsupported: what has no place is an error that names the key, the type and the offset, or is skipped and counted.
