@@ -25,7 +25,7 @@ func TestVoteDuringLongApply(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 		answer := make(chan raft.RPCResponse, 1)
-		request := &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+		request := &raft.RequestPreVoteRequest{ProtocolVersion: raft.ProtocolVersionMax}
 		go f.groups()[0].transport.Deliver(raft.RPC{Command: request, RespChan: answer})
 		select {
 		case <-answer:
@@ -49,7 +49,7 @@ func TestFirstHeartbeatOfTerm(t *testing.T) {
 			t.Fatal("the follower does not write")
 		}
 		heartbeat := &raft.AppendEntriesRequest{Term: leader.Status(0).Term + 1,
-			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.ID()), Addr: []byte(leader.Addr())}}
+			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.ID()), Addr: []byte(leader.Addr())}
 		var answer raft.AppendEntriesResponse
 		network := leader.groups()[0].transport.NetworkTransport
 		if err := network.AppendEntries(raft.ServerID(f.ID()), raft.ServerAddress(f.Addr()), heartbeat, &answer); err != nil || !answer.Success {

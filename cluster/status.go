@@ -192,7 +192,7 @@ func (g *group) fillPeerStatus(s *Status) {
 			s.Voter = voter
 			continue
 		}
-		p := Peer{Member: Member{ID: string(server.ID), Addr: string(server.Address), Voter: voter}}
+		p := Peer{ID: string(server.ID), Addr: string(server.Address), Voter: voter}
 		p.Silent = g.isSilent(server.ID)
 		p.Down = p.Silent || (g.peers.Failure(p.ID) != nil && !g.peers.Follows(server.ID))
 		if last, ok := g.peers.Last(p.ID); ok {

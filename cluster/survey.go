@@ -89,7 +89,7 @@ func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 	if err := n.bind(); err != nil {
 		return nil, err
 	}
-	own := &Survivor{Member: Member{ID: n.id, Addr: n.addr}}
+	own := &Survivor{ID: n.id, Addr: n.addr}
 	reached, err := n.surveyOwn(id, own)
 	if err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (n *Node) surveyContact(ctx context.Context, found map[string]*Survivor) {
 		return
 	}
 	if id, err := n.link.Identify(ctx, addr); err == nil {
-		found[id] = &Survivor{Member: Member{ID: id, Addr: addr}}
+		found[id] = &Survivor{ID: id, Addr: addr}
 		n.survey(ctx, found[id])
 	}
 }
@@ -164,7 +164,7 @@ func (n *Node) surveyOthers(ctx context.Context, found map[string]*Survivor) {
 					continue
 				}
 				tried[m] = true
-				s := &Survivor{Member: Member{ID: m.ID, Addr: m.Addr}}
+				s := &Survivor{ID: m.ID, Addr: m.Addr}
 				asked = append(asked, s)
 				requests.Go(panics.Guard(n.fatal, func() { n.survey(ctx, s) }))
 			}

@@ -103,7 +103,7 @@ func TestSurveyOfOlderVersion(t *testing.T) {
 			`{"cluster_id":"c","last_term":2,"last_index":7}`: false,
 		} {
 			n.joiner.Call = func(context.Context, string, []byte) ([]byte, error) { return []byte(answer), nil }
-			m := Survivor{Member: Member{ID: "other", Voter: true}}
+			m := Survivor{ID: "other", Voter: true}
 			n.survey(testContext(t), &m)
 			if s := (Survey{Members: []Survivor{m}}); m.Undecided != undecided || !s.HasMajority() {
 				t.Errorf("the answer %s gives %+v, want an intact voter with Undecided %v", answer, m, undecided)
@@ -116,8 +116,8 @@ func TestSurveyOfOlderVersion(t *testing.T) {
 // list it, because it may have the most data.
 func TestSurveyOfUnknownMember(t *testing.T) {
 	t.Parallel()
-	own := &Survivor{Member: Member{ID: "own"}, Intact: true, LastTerm: 2, Last: 7}
-	other := &Survivor{Member: Member{ID: "other"}, Intact: true, Undecided: true}
+	own := &Survivor{ID: "own", Intact: true, LastTerm: 2, Last: 7}
+	other := &Survivor{ID: "other", Intact: true, Undecided: true}
 	if s := newSurvey("c", own, map[string]*Survivor{own.ID: own, other.ID: other}); len(s.Members) != 2 || !s.Members[1].Undecided {
 		t.Errorf("the survey is %+v, want both nodes", s)
 	}

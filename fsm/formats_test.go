@@ -102,7 +102,7 @@ func details(l *machinetest.Log) (text string) {
 	} {
 		text += line + "\n" + l.Ask(strings.Fields(line)...)
 	}
-	for _, key := range strings.Fields("text number wide intset set hash large:hash zset large:zset timed large:timed") {
+	for key := range strings.FieldsSeq("text number wide intset set hash large:hash zset large:zset timed large:timed") {
 		text += key + " " + l.Ask("OBJECT", "ENCODING", key)
 	}
 	return text

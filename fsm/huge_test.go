@@ -28,7 +28,7 @@ func TestHugeValuesDoNotStopTheProcess(t *testing.T) {
 	run := func(t *testing.T, l *machinetest.Log, commands string) {
 		for line := range strings.SplitSeq(commands, ", ") {
 			var args [][]byte
-			for _, word := range strings.Fields(line) {
+			for word := range strings.FieldsSeq(line) {
 				args = append(args, []byte(word))
 				if word == "HUGE" {
 					args[len(args)-1] = huge

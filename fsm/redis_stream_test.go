@@ -70,7 +70,7 @@ func restoreStream(c *machinetest.RedisClient, kind snapshot.Type, value []byte)
 func TestOldStream(t *testing.T) {
 	t.Parallel()
 	var elements [][]byte
-	for _, e := range strings.Fields("2 1 1 f 0 2 0 0 v 4 3 0 1 w 4 0 0 5 2 g 1 h 2 8") {
+	for e := range strings.FieldsSeq("2 1 1 f 0 2 0 0 v 4 3 0 1 w 4 0 0 5 2 g 1 h 2 8") {
 		elements = append(elements, []byte(e))
 	}
 	first, last := stream.ID{MS: 5, Seq: 1}, stream.ID{MS: 5, Seq: 6}

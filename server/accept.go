@@ -32,7 +32,7 @@ func (s *Server) Serve(l net.Listener) { s.listeners.Add(listen.Listener{Listene
 
 // ServeTLS is like Serve, but for clients that use TLS, which must be configured.
 func (s *Server) ServeTLS(l net.Listener) {
-	s.listeners.Add(listen.Listener{Listener: l, Endpoint: listen.Endpoint{TLS: true}})
+	s.listeners.Add(listen.Listener{Listener: l, TLS: true})
 }
 
 // updateListeners closes the listeners that the configuration no longer has, and opens those that are missing. Connected clients

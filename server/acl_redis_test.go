@@ -125,7 +125,7 @@ func (c *conversation) run(t *testing.T, dial func() net.Conn, record bool) {
 		}
 	}()
 	admin := connect("cleanup")
-	for _, user := range strings.Fields("lena x X y r s t u d p root") {
+	for user := range strings.FieldsSeq("lena x X y r s t u d p root") {
 		admin.do("acl deluser " + user)
 	}
 	admin.do(`acl deluser ""`)

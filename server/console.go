@@ -19,7 +19,7 @@ func ConsoleOf(s *Server) Console { return Console{s} }
 // Serve is like Server.Serve, but the clients are never in cluster mode, so they reach the keys of all groups. A client is disconnected
 // when its unsent replies reach maxReply bytes. If maxReply is 0, only client-output-buffer-limit applies.
 func (c Console) Serve(l net.Listener, maxReply int64) {
-	c.server.listeners.Add(listen.Listener{Listener: l, Endpoint: listen.Endpoint{Plain: true, MaxReply: maxReply}})
+	c.server.listeners.Add(listen.Listener{Listener: l, Plain: true, MaxReply: maxReply})
 }
 
 // TLS returns the current configuration for HTTPS. It returns nil unless http-tls is set.

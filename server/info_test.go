@@ -18,7 +18,7 @@ import (
 func (c *client) info(sections string) map[string]string {
 	c.t.Helper()
 	fields := map[string]string{}
-	for _, line := range strings.Split(c.do(strings.TrimSpace("info "+sections)), "\r\n") {
+	for line := range strings.SplitSeq(c.do(strings.TrimSpace("info "+sections)), "\r\n") {
 		if name, value, ok := strings.Cut(line, ":"); ok {
 			fields[name] = value
 		}

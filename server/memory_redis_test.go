@@ -35,7 +35,7 @@ func TestOutOfMemory(t *testing.T) {
 		them[0].do("FLUSHALL")
 		began := time.Now()
 		queueing, refused := false, false
-		for _, line := range strings.Split(strings.TrimSpace(string(lines)), "\n") {
+		for line := range strings.SplitSeq(strings.TrimSpace(string(lines)), "\n") {
 			who, line := line[0]-'0', line[2:]
 			got, want := us[who].do(line), them[who].do(line)
 			switch {

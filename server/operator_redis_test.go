@@ -154,7 +154,7 @@ func TestReplyBuffer(t *testing.T) {
 
 // field returns the value of a field in a line of CLIENT LIST.
 func field(line, name string) string {
-	for _, f := range strings.Fields(line) {
+	for f := range strings.FieldsSeq(line) {
 		if value, ok := strings.CutPrefix(f, name+"="); ok {
 			return value
 		}

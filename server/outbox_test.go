@@ -24,15 +24,13 @@ func TestPushesAndReplies(t *testing.T) {
 	c.do("hello 3")
 	c.expect("subscribe __keyspace@0__:k", ">[subscribe __keyspace@0__:k :1]")
 	var wait sync.WaitGroup
-	wait.Add(1)
-	go func() {
-		defer wait.Done()
+	wait.Go(func() {
 		for i := 1; i <= changes; i++ {
 			if got := writer.do(fmt.Sprintf("set k %d", i)); got != "+OK" {
 				t.Errorf("got %s, want %s", got, "+OK")
 			}
 		}
-	}()
+	})
 	received, between := 0, 0
 	var batch []string
 	for range 50 { // the commands in between prevent that consecutive reads share one lock

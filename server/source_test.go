@@ -35,7 +35,7 @@ func fakeAddress(t testing.TB, serve func(net.Conn)) string {
 func (n *node) finishLoad() {
 	n.t.Helper()
 	items := [][]byte{n.cluster.m.Source().Load(1001, 0),
-		fsm.SourcePosition{Generation: 1001}.Stream(fsm.Source{SourcePosition: fsm.SourcePosition{Generation: 1002, Offset: 100}, ID: sourceID})}
+		fsm.SourcePosition{Generation: 1001}.Stream(fsm.Source{Generation: 1002, Offset: 100, ID: sourceID})}
 	n.cluster.applyItems(items...)
 }
 

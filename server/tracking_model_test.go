@@ -30,11 +30,9 @@ func TestTrackingModel(t *testing.T) {
 			var wait sync.WaitGroup
 			for i, c := range caches {
 				c.start(t, w, rand.New(rand.NewPCG(seed, uint64(i+1))))
-				wait.Add(1)
-				go func() {
-					defer wait.Done()
+				wait.Go(func() {
 					c.run(done)
-				}()
+				})
 			}
 			rounds := randomRounds(300, 800)
 			for range rounds {
@@ -269,7 +267,7 @@ func (m *trackingCache) invalidate(push string) {
 	case keys == "(nil)]":
 		clear(m.kept)
 	default:
-		for _, key := range strings.Split(strings.Trim(keys, "[]"), " ") {
+		for key := range strings.SplitSeq(strings.Trim(keys, "[]"), " ") {
 			delete(m.kept, key)
 		}
 	}

@@ -39,7 +39,7 @@ func configuredUsers(c *config.Config, table *command.Table) (*acl.Users, error)
 	}
 	users := onlyDefaultUser(c)
 	seen := map[string]bool{}
-	for _, line := range strings.Split(lines, "\n") {
+	for line := range strings.SplitSeq(lines, "\n") {
 		// Split only at ASCII white space, because ACL patterns may contain other kinds of white space.
 		words := strings.FieldsFunc(line, func(r rune) bool { return r < utf8.RuneSelf && unicode.IsSpace(r) })
 		if len(words) == 0 {

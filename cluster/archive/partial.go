@@ -99,7 +99,7 @@ func (p *partial) abandon() {
 // completeLeftover completes a partial file that was left behind by a crash or an error. It keeps the entries up to the first one that is
 // cut short or damaged. A file without entries is removed.
 func completeLeftover(disk fileutil.Disk, f File) error {
-	p := &partial{Header: Header{First: f.First}, disk: disk}
+	p := &partial{First: f.First, disk: disk}
 	file, d, err := f.open()
 	if err == nil {
 		for err == nil {

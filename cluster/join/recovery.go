@@ -121,8 +121,7 @@ func (c *Client) awaitConfirmation(ctx context.Context, loss *datadir.Loss) (*Re
 		if err == nil {
 			return response, nil
 		}
-		var permanent *permanentError
-		if errors.As(err, &permanent) {
+		if permanent, ok := errors.AsType[*permanentError](err); ok {
 			return nil, fmt.Errorf("this node has lost data that it had acknowledged (%s; what was left is in %s), "+
 				"and the cluster does not take it back: %w", loss.What, c.Dir.KeptPath(loss), permanent)
 		}

@@ -95,7 +95,7 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 	if !proved {
 		return peer{}, &refusalError{reason: ErrSecret}
 	}
-	dialer := peer{Peer: Peer{ID: theirs.node, Addr: theirAddr.text()}, purpose: theirs.purpose}
+	dialer := peer{ID: theirs.node, Addr: theirAddr.text(), purpose: theirs.purpose}
 	if theirs.purpose == purposeRaft {
 		dialer.layer = l.layer(int(theirs.group))
 		if dialer.layer == nil || !dialer.layer.admits(dialer.Peer, true) {

@@ -102,8 +102,7 @@ func (m *remainderModel) check() (waiting int) {
 		}
 		s.giveUp()
 		s.giveUp = nil
-		var u *UnknownError
-		if errors.As(s.err, &u) {
+		if _, ok := errors.AsType[*UnknownError](s.err); ok {
 			continue
 		}
 		if s.err != nil {

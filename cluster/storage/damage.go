@@ -19,8 +19,7 @@ import (
 // docs/internals/consensus.md lists what is noticed.
 func FindDamage(dir string, o Options) (*damage.Error, error) {
 	err := o.findDamage(dir)
-	var found *damage.Error
-	if errors.As(err, &found) {
+	if found, ok := errors.AsType[*damage.Error](err); ok {
 		return found, nil
 	}
 	return nil, err

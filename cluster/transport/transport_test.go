@@ -213,7 +213,7 @@ func TestBoundNodeRefusesVotes(t *testing.T) {
 			t.Fatal("the node did not grant the lease")
 		}
 		answer := make(chan raft.RPCResponse, 1)
-		vote := &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte("other")}, Term: 100, LeadershipTransfer: true}
+		vote := &raft.RequestVoteRequest{ID: []byte("other"), Term: 100, LeadershipTransfer: true}
 		tr.receive(raft.RPC{Command: vote, RespChan: answer})
 		if a := (<-answer).Response.(*raft.RequestVoteResponse); a.Granted || a.Term != follower.CurrentTerm() {
 			t.Errorf("the response is %+v, want a refusal with an unchanged term", a)

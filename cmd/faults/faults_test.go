@@ -101,7 +101,7 @@ func chosenKinds(t *testing.T) []Kind {
 	case *kinds == "":
 		return Kinds()
 	}
-	for _, name := range strings.Split(*kinds, ",") {
+	for name := range strings.SplitSeq(*kinds, ",") {
 		chosen = append(chosen, kindNamed(t, name))
 	}
 	return chosen

@@ -27,7 +27,7 @@ func TestHelp(t *testing.T) {
 		if status != 0 || !strings.Contains(text, strings.TrimSuffix(topic, "s")) {
 			t.Errorf("help %s: %v\n%s", topic, errs, text)
 		}
-		for _, line := range strings.Split(text, "\n") {
+		for line := range strings.SplitSeq(text, "\n") {
 			if utf8.RuneCountInString(line) > cli.Width {
 				t.Errorf("a line of help %s is too long: %s", topic, line)
 			}

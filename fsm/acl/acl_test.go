@@ -96,7 +96,7 @@ func TestCheck(t *testing.T) {
 		{"+copy ~a (+copy ~b)", "copy b b", Decision{}},
 	} {
 		args := [][]byte{}
-		for _, w := range strings.Fields(c.line) {
+		for w := range strings.FieldsSeq(c.line) {
 			args = append(args, []byte(w))
 		}
 		spec, _ := table.Lookup(args)
@@ -124,7 +124,7 @@ func TestCheckScript(t *testing.T) {
 		{"default", "set a 1", ""},
 	} {
 		var args [][]byte
-		for _, w := range strings.Fields(c.line) {
+		for w := range strings.FieldsSeq(c.line) {
 			args = append(args, []byte(w))
 		}
 		spec, _ := table.Lookup(args)

@@ -195,7 +195,7 @@ func (l *Commands) Needed(key Key) bool { return l.needed[key] > 0 }
 
 // EachKey visits the keys of a database for which commands wait, once for each command.
 func (l *Commands) EachKey(db int, visit func(Key)) {
-	l.byKey.Ascend(wait{Key: Key{DB: db}}, func(w wait) bool {
+	l.byKey.Ascend(wait{DB: db}, func(w wait) bool {
 		if w.DB == db {
 			visit(w.Key)
 		}

@@ -120,7 +120,7 @@ func (db *Database) NextDeadline(after int64) int64 {
 func (db *Database) keyDueAfter(now int64) (at int64) {
 	d, ok := db.firstFrom(db.deadlines, deadline{})
 	if ok && d.at <= now {
-		pivot := deadline{at: now, position: position{slot: slotCount}} // sorts after all keys whose deadline is now
+		pivot := deadline{at: now, slot: slotCount} // sorts after all keys whose deadline is now
 		d, ok = db.firstFrom(db.deadlines, pivot)
 	}
 	if !ok {

@@ -23,7 +23,7 @@ func jsonDecode(e *Engine, L *lua.LState, s *jsonSettings, null *lua.LUserData) 
 		e.fail(L, "JSON parser does not support UTF-16 or UTF-32")
 	}
 	e.countStepsLevel2(L, len(text)/scannedBytesPerStep) // counted up front, even if the text turns out to be invalid
-	d := jsonDecoder{temporaryMemory: temporaryMemory{engine: e, L: L}, settings: s, null: null, text: clib.UntilNUL(text), slots: 1}
+	d := jsonDecoder{engine: e, L: L, settings: s, null: null, text: clib.UntilNUL(text), slots: 1}
 	defer d.release()
 	d.values = e.room.jsonValues[:0]
 	defer clear(e.room.jsonValues[:])

@@ -14,7 +14,7 @@ func jsonEncode(e *Engine, L *lua.LState, s *jsonSettings, null *lua.LUserData) 
 	if L.GetTop() != 1 {
 		badArgument(L, 1, "expected 1 argument")
 	}
-	j := jsonEncoder{output: output{temporaryMemory: temporaryMemory{engine: e, L: L}}, settings: s, null: null, slots: 1}
+	j := jsonEncoder{engine: e, L: L, settings: s, null: null, slots: 1}
 	defer j.release()
 	j.text = make([]byte, 0, 128)
 	j.value(L.Get(1), 0)

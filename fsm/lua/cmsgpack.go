@@ -60,7 +60,7 @@ func msgpackPack(e *Engine, L *lua.LState) int {
 	case 2*arguments > maxLuaStack:
 		badArgument(L, 0, "Too many arguments for MessagePack pack.")
 	}
-	p := packer{output{temporaryMemory: temporaryMemory{engine: e, L: L}}}
+	p := packer{output{engine: e, L: L}}
 	defer p.release()
 	for i := 1; i <= arguments; i++ {
 		p.value(L.Get(i), 0)

@@ -42,7 +42,7 @@ func unpackFrom(e *Engine, L *lua.LState, stackUsed int, limit, offset int) int 
 	if all {
 		limit = math.MaxInt32
 	}
-	u := msgpackReader{temporaryMemory: temporaryMemory{engine: e, L: L}, rest: s[offset:], slots: stackUsed}
+	u := msgpackReader{engine: e, L: L, rest: s[offset:], slots: stackUsed}
 	defer u.release()
 	var values []lua.LValue
 	for u.rest != "" && len(values) < limit {

@@ -104,7 +104,7 @@ func TestPortableStepsAndErrors(t *testing.T) {
 		} else if powers > 0 {
 			continue
 		}
-		for steps := int64(0); steps < 400; steps++ {
+		for steps := range int64(400) {
 			plain, left := run(steps, false)
 			portable, leftPortable := run(steps, true)
 			if plain != portable || left != leftPortable {

@@ -109,7 +109,7 @@ func ParseFlags(source []byte) (f Flags, body []byte, err error) {
 		if list == "" {
 			continue
 		}
-		for _, name := range strings.Split(list, ",") {
+		for name := range strings.SplitSeq(list, ",") {
 			known := f.Set(name)
 			if !known {
 				return f, nil, errors.New("Unexpected flag in script shebang: " + name)

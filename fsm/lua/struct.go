@@ -44,7 +44,7 @@ type structLayout struct {
 
 func newLayout(e *Engine, L *lua.LState, format string) structLayout {
 	e.countStepsLevel2(L, len(format)/hashedBytesPerStep)
-	return structLayout{temporaryMemory: temporaryMemory{engine: e, L: L}, format: clib.UntilNUL(format), align: 1}
+	return structLayout{engine: e, L: L, format: clib.UntilNUL(format), align: 1}
 }
 
 // next reads a letter and returns it with the size of its element. size is 0 if the letter has no element of a fixed size.

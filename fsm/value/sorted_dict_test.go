@@ -3,6 +3,7 @@ package value
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -150,9 +151,7 @@ func TestSortedDictModel(t *testing.T) {
 		checkSortedDict(t, &m, z, model)
 		cells := m.Freeze()
 		old, was, order := z, map[string]float64{}, model.order()
-		for member, score := range model {
-			was[member] = score
-		}
+		maps.Copy(was, model)
 		seen := make(chan error, 1)
 		go func() { seen <- sameSortedDict(old, cells, order, was) }()
 		z = z.Writable(&m)

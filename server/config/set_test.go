@@ -42,7 +42,7 @@ func recorder(t *testing.T) (c *Config, calls func() string) {
 // set executes a CONFIG SET with the given arguments, and reverts the changes if one fails.
 func set(c *Config, line string) error {
 	var args [][]byte
-	for _, w := range strings.Fields(line) {
+	for w := range strings.FieldsSeq(line) {
 		args = append(args, []byte(w))
 	}
 	changes, err := c.Changes(args)
@@ -172,7 +172,7 @@ func TestMatch(t *testing.T) {
 		"cluster-se*t":       "",
 	} {
 		var list [][]byte
-		for _, p := range strings.Fields(patterns) {
+		for p := range strings.FieldsSeq(patterns) {
 			list = append(list, []byte(p))
 		}
 		if got := strings.Join(c.Match(list), " "); got != want {

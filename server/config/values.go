@@ -68,7 +68,7 @@ var (
 // ParsePercentiles reads latency-tracking-info-percentiles.
 func ParsePercentiles(value string) ([]Percentile, error) {
 	var list []Percentile
-	for _, word := range strings.Fields(value) {
+	for word := range strings.FieldsSeq(value) {
 		p, err := strconv.ParseFloat(word, 64)
 		switch {
 		case err != nil || math.IsNaN(p) || strings.Contains(word, "_"): // ParseFloat reads 5_0 as 50
@@ -161,7 +161,7 @@ func checkJoin(value string) (string, error) {
 	case len(words) > 2:
 		return "", errJoin
 	}
-	for _, addr := range strings.Split(value, ",") {
+	for addr := range strings.SplitSeq(value, ",") {
 		host, port, err := net.SplitHostPort(addr)
 		if err != nil || host == "" || port == "" {
 			return "", errJoin

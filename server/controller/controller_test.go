@@ -304,12 +304,12 @@ func TestLateJoinerHasNotLeft(t *testing.T) {
 	for later, wantLeft := range map[string]bool{"a b c": true, "a b c d?": false} {
 		g, views, left := groupOf("abc"), []View{viewOf("a b c")}, false
 		g.Leaving = []string{"d"}
-		c := &Controller{Config: Config{NodeID: "a", Cluster: emptyEntries{}, Map: func() *clustermap.Map { return spreadMap(g) },
+		c := &Controller{NodeID: "a", Cluster: emptyEntries{}, Map: func() *clustermap.Map { return spreadMap(g) },
 			View: func(int) View { views = append(views, viewOf(later)); return views[len(views)-2] },
 			Propose: func(context.Context, int, ...[]byte) ([]byte, uint64, error) {
 				left = true
 				return nil, 1, nil
-			}}}
+			}}
 		if err := (&hostedCopy{Controller: c, number: 1}).removeOthers(t.Context(), &g); err != nil || left != wantLeft {
 			t.Errorf("with %s: reported as left %t, error %v", later, left, err)
 		}
@@ -389,7 +389,7 @@ func TestFirstGroupTakesNoSlotsAlone(t *testing.T) {
 		{Member{ID: "b", Voter: true, Up: true}, false},
 		{Member{ID: "b", Up: true}, true}, // a read-only replica gets no copy
 	} {
-		controller := &Controller{Config: Config{Root: fsm.New(), View: func(int) View { return View{Members: []Member{a, c.other}} }}}
+		controller := &Controller{Root: fsm.New(), View: func(int) View { return View{Members: []Member{a, c.other}} }}
 		if got := controller.moverConfig(0, controller.Root).CanTake(m, 1); got != c.want {
 			t.Errorf("with the other node %+v, CanTake is %v", c.other, got)
 		}

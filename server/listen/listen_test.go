@@ -22,7 +22,7 @@ func TestEndpoints(t *testing.T) {
 		"port=0": "",
 	} {
 		c := config.New()
-		for _, setting := range strings.Fields(settings) {
+		for setting := range strings.FieldsSeq(settings) {
 			name, value, _ := strings.Cut(setting, "=")
 			if err := c.Set(name, value); err != nil {
 				t.Fatal(err)

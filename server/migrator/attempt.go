@@ -64,8 +64,7 @@ func (a *attempt) run(ctx context.Context) error {
 	a.helpers.Go(panics.Guard(a.c.Fatal, func() { cancel(a.watch(ctx)) }))
 
 	err := a.follow(ctx, from)
-	var stop permanentError
-	if errors.As(err, &stop) {
+	if stop, ok := errors.AsType[permanentError](err); ok {
 		_ = a.step(ctx, a.at.Stop(stop.Error()), a.at) // if this step fails, the next attempt gets the same error and proposes Stop again
 	}
 	if ctx.Err() != nil {

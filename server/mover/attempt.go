@@ -72,7 +72,7 @@ func (m *Mover) begin(ctx context.Context) (worked bool, err error) {
 	m.chooser.lastTarget = to
 	m.report.begin()
 	a := &attempt{Mover: m, mapRead: time.Now(),
-		Attempt: fsm.Attempt{From: m.c.Group, To: to, Number: o.LastAttempt + 1, Slots: m.chooser.cut(m.c.Machine, movable)}}
+		From: m.c.Group, To: to, Number: o.LastAttempt + 1, Slots: m.chooser.cut(m.c.Machine, movable)}
 	m.progress.update(func(p *Progress) {
 		p.Attempts++
 		p.Attempt = a.Number

@@ -75,8 +75,7 @@ func (m *Mover) retry(ctx context.Context, group int, items [][]byte) ([]string,
 func isBusy(reply string) bool { return answerOf(reply) == ownership.Busy }
 
 func isRetryable(err error) bool {
-	var replyErr replyError
-	if errors.As(err, &replyErr) {
+	if replyErr, ok := errors.AsType[replyError](err); ok {
 		return strings.HasPrefix(string(replyErr), "TRYAGAIN") // a part of an upload is missing
 	}
 	return !errors.Is(err, errOutOfSpace) && !errors.Is(err, clustermap.ErrNoGroup)

@@ -20,8 +20,7 @@ func openError(ctx, opening context.Context, err error) error {
 	case errors.As(context.Cause(opening), &permanent):
 		return permanent
 	}
-	var network *net.OpError
-	if errors.As(err, &network) {
+	if _, ok := errors.AsType[*net.OpError](err); ok {
 		return fmt.Errorf("cluster port: %w%s", err, config.Advice(err, "--raft-port or --bind"))
 	}
 	return fmt.Errorf("%w%s", err, config.Advice(err, "--dir"))

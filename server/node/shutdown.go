@@ -154,8 +154,7 @@ func (in *instance) closeWithin(timeout time.Duration, closeStores func() error)
 
 // logShutdown logs why the node is shutting down, if somebody asked it to. Errors are logged separately.
 func logShutdown(log *slog.Logger, cause error) {
-	var request *shutdownRequest
-	if errors.As(cause, &request) {
+	if request, ok := errors.AsType[*shutdownRequest](cause); ok {
 		log.Info("this node is shutting down", "reason", request.why)
 	}
 }

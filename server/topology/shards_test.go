@@ -28,7 +28,7 @@ func TestShards(t *testing.T) {
 		{"a leader was removed", "aaxc", "a[{0 99} {200 16383}] (e); b[{100 199}] d; c[]"},
 	} {
 		root := Group{Term: 2, Leader: c.leaders[:1]}
-		for _, id := range strings.Split("abcde", "") {
+		for id := range strings.SplitSeq("abcde", "") {
 			root.Nodes = append(root.Nodes, Node{ID: id})
 		}
 		var texts []string

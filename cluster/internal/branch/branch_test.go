@@ -114,7 +114,7 @@ func TestInstalledSnapshot(t *testing.T) {
 }
 
 func TestMarkFormat(t *testing.T) {
-	want := mark{index: 1, author: author{term: 2, incarnation: 3}}
+	want := mark{index: 1, term: 2, incarnation: 3}
 	b := want.append(nil)
 	if got := fmt.Sprintf("%x", b); got != "00000000000000010000000000000002000000000000000325de1924" {
 		t.Errorf("got the bytes %s", got)

@@ -89,7 +89,7 @@ func (r *Requests) HandleCall(ctx context.Context, from string, body []byte) ([]
 
 // Handle does what a request asks for if this node leads. Otherwise the response names the leader. claim may be nil.
 func (r *Requests) Handle(ctx context.Context, request *join.Request, claim *fence.Claim) *protocol.MemberResponse {
-	response := &protocol.MemberResponse{Response: join.Response{ClusterID: r.ClusterID()}}
+	response := &protocol.MemberResponse{ClusterID: r.ClusterID()}
 	if why := r.incompatibility(request); why != "" {
 		response.Refused, response.Permanent = why, true
 		return response

@@ -15,7 +15,7 @@ func TestPeerLag(t *testing.T) {
 		age      time.Duration
 		want     int64
 	}{{100, protocol.StatusInterval, 0}, {105, protocol.StatusInterval, 5}, {90, protocol.StatusInterval, -10}, {100, time.Minute, -900}} {
-		s := PeerStatus{NodeStatus: protocol.NodeStatus{Applied: test.reported}, ahead: entriesAhead(test.reported, 100, 100)}
+		s := PeerStatus{Applied: test.reported, ahead: entriesAhead(test.reported, 100, 100)}
 		if got := s.AheadAfter(test.age, 1000); got != test.want {
 			t.Errorf("a member that has reported entry %d, %v ago, is ahead by %d, want %d", test.reported, test.age, got, test.want)
 		}

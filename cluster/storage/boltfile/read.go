@@ -137,8 +137,7 @@ func (r *reader) walk(bucket string, number uint64, depth int) error {
 		return err
 	}
 	if err := r.elements(bucket, page, depth); err != nil {
-		var bad *damage.Error
-		if errors.As(err, &bad) {
+		if bad, ok := errors.AsType[*damage.Error](err); ok {
 			return damage.Errorf("page %d: %s", number, bad.Why)
 		}
 		return err

@@ -91,8 +91,7 @@ func TestReadDamagedBolt(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := boltContent(path)
-		var bad *damage.Error
-		if errors.As(err, &bad) {
+		if _, ok := errors.AsType[*damage.Error](err); ok {
 			noticed++
 			continue
 		}

@@ -69,8 +69,7 @@ func FindUsable(dir string, logFirst, logLast uint64, log *slog.Logger) (index, 
 			index, term = s.index, s.term
 			break
 		}
-		var bad *damage.Error
-		if !errors.As(err, &bad) {
+		if _, ok := errors.AsType[*damage.Error](err); !ok {
 			return 0, 0, err
 		}
 		if damaged == nil {

@@ -12,7 +12,7 @@ import (
 // outcome is unknown, and "!" that the command was rejected. A digit at the end of the level selects another connection.
 func script(lines string) []*Event {
 	var events []*Event
-	for _, line := range strings.Split(strings.TrimSpace(lines), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(lines), "\n") {
 		asked, answer, _ := strings.Cut(strings.TrimSpace(line), " > ")
 		words := strings.Fields(asked)
 		from, to, _ := strings.Cut(words[0], "-")

@@ -183,7 +183,7 @@ func integer(text string) (int64, bool) {
 
 func applyHash(s keyState, w []string) (string, keyState) {
 	fields := map[string]string{}
-	for _, pair := range strings.Fields(s.text) {
+	for pair := range strings.FieldsSeq(s.text) {
 		name, value, _ := strings.Cut(pair, "=")
 		fields[name] = value
 	}

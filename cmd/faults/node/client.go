@@ -105,8 +105,7 @@ func (c *Client) readArray(size int64) (any, error) {
 	list := make([]any, 0, size)
 	for range size {
 		part, err := c.Receive()
-		var refusal ErrorReply
-		if errors.As(err, &refusal) {
+		if refusal, ok := errors.AsType[ErrorReply](err); ok {
 			part = refusal
 		} else if err != nil {
 			return nil, err

@@ -31,7 +31,7 @@ func TestLatestCut(t *testing.T) {
 	} {
 		var groups []*groupState
 		for number := 1; number <= 3; number++ {
-			groups = append(groups, &groupState{Result: Result{Group: number, Index: 100, Time: time.UnixMilli(100)},
+			groups = append(groups, &groupState{Group: number, Index: 100, Time: time.UnixMilli(100),
 				receipts: receipts{byGroup: map[int][]receipt{}}})
 		}
 		for _, r := range test.receipts {
@@ -52,9 +52,9 @@ func TestLatestCut(t *testing.T) {
 func TestSupersededGroup(t *testing.T) {
 	t.Parallel()
 	gathered := receipt{entry: fsm.GroupPosition{Index: 70, Clock: 70}, needs: fsm.GroupPosition{Group: 1, Index: 60, Clock: 60}}
-	root := &groupState{Result: Result{Index: 100, Time: time.UnixMilli(100)}, slots: slots.All(),
+	root := &groupState{Index: 100, Time: time.UnixMilli(100), slots: slots.All(),
 		receipts: receipts{byGroup: map[int][]receipt{1: {gathered}}}}
-	dropped := &groupState{Result: Result{Group: 1, Index: 50, Time: time.UnixMilli(50)}, slots: slots.Range(0, 99)}
+	dropped := &groupState{Group: 1, Index: 50, Time: time.UnixMilli(50), slots: slots.Range(0, 99)}
 	all := []*groupState{root, dropped}
 	if !dropped.isSuperseded(all) || root.isSuperseded(all) {
 		t.Error("group 0 would go back for a group that has nothing to contribute")

@@ -59,7 +59,7 @@ func TestAdmission(t *testing.T) {
 		ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(c.arrival)})
 		r := httptest.NewRequestWithContext(ctx, method, url, nil)
 		w := httptest.NewRecorder()
-		for _, header := range strings.Fields(c.headers) {
+		for header := range strings.FieldsSeq(c.headers) {
 			name, value, _ := strings.Cut(header, ":")
 			r.Header.Set(name, value)
 		}

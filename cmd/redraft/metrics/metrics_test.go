@@ -71,9 +71,9 @@ func TestSlowValue(t *testing.T) {
 // TestPeers: each member must have a label of its own, and only voters count as voters.
 func TestPeers(t *testing.T) {
 	s := &sample{raft: cluster.Status{Voter: true, Peers: []cluster.Peer{
-		{Member: cluster.Member{ID: "dead", Addr: "a:16379", Voter: true}, Down: true},
-		{Member: cluster.Member{ID: "new", Addr: "a:16380"}, Client: "a:6379"},
-		{Member: cluster.Member{ID: "unknown", Addr: "b:16379", Voter: true}},
+		{ID: "dead", Addr: "a:16379", Voter: true, Down: true},
+		{ID: "new", Addr: "a:16380", Client: "a:6379"},
+		{ID: "unknown", Addr: "b:16379", Voter: true},
 	}}}
 	s.machine.Nodes = []fsm.NodeAddr{{ID: "dead", Addr: "a:6379"}}
 	if got, want := s.peerAddresses(), []string{"a:6379", "a:6379/new", "b:16379"}; !slices.Equal(got, want) {

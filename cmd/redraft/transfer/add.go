@@ -73,7 +73,7 @@ func Add(ctx context.Context, o AddOptions) (Added, error) {
 	defer s.close()
 	s.selection = o.Selection
 	s.target.learnMembers(ctx)
-	a := &adder{writer: writer{sides: s}}
+	a := &adder{sides: s}
 	var from source = &serverSource{adder: a}
 	if len(o.Files) > 0 {
 		from = &fileSource{adder: a, paths: o.Files, open: o.Open}

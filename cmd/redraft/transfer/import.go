@@ -63,7 +63,7 @@ func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 	}
 	defer s.close()
 	s.selection = o.Selection
-	im := &importer{writer: writer{sides: s, replace: true}}
+	im := &importer{sides: s, replace: true}
 	if o.Overwrite {
 		im.keptIndexes = indexSet{}
 	}

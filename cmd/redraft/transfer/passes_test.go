@@ -111,7 +111,7 @@ func TestEvictionsEndImport(t *testing.T) {
 	t.Parallel()
 	for now, fails := range map[string]bool{"5": false, "6": true, "0": false, "2": true} { // the last two after CONFIG RESETSTAT
 		target := scripted(t, func(command string) any { return map[string]any{"INFO stats": "evicted_keys:" + now}[command] })
-		im := importer{writer: writer{sides: &sides{target: target}}, watchers: map[*server]*watcher{}, evicted: 5}
+		im := importer{sides: &sides{target: target}, watchers: map[*server]*watcher{}, evicted: 5}
 		if err := im.catchUp(t.Context(), nil); (err != nil) != fails {
 			t.Errorf("evicted_keys %s: %v", now, err)
 		}

@@ -87,7 +87,7 @@ func (q *Queue) report(t *Transaction, now int64) {
 			unstable = q.unstablePredecessors(t)
 			searched = true
 		}
-		m := message{kind: kindReport, id: t.ID, grace: t.Grace, pieces: p.sent, report: report{timestamp: t.timestamp}}
+		m := message{kind: kindReport, id: t.ID, grace: t.Grace, pieces: p.sent, timestamp: t.timestamp}
 		peerCanJudge := !slices.ContainsFunc(unstable, func(earlier *Transaction) bool { return earlier.peer(p.group) == nil })
 		switch {
 		case t.placed && peerCanJudge:

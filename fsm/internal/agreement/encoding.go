@@ -88,7 +88,7 @@ func (t *Transaction) append(dst []byte) []byte {
 }
 
 func readTransaction(r *wire.Reader) *Transaction {
-	t := &Transaction{Part: Part{ID: ReadID(r)}}
+	t := &Transaction{ID: ReadID(r)}
 	readFlags(r, &t.proposed, &t.final, &t.placed, &t.stable, &t.failed)
 	t.Grace = int64(r.Uvarint())
 	t.since = int64(r.Uvarint())

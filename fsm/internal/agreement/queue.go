@@ -167,7 +167,7 @@ func (q *Queue) mention(from int, m *message, now int64) *Transaction {
 		}
 		return nil
 	}
-	t := &Transaction{Part: Part{ID: m.id, Grace: m.grace}}
+	t := &Transaction{ID: m.id, Grace: m.grace}
 	q.known[t.ID] = t
 	q.setDue(t, now+Patience+m.grace)
 	return t

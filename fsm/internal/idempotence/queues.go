@@ -92,7 +92,7 @@ func (q *queues) attach(p producer) {
 
 // find returns the record of a message, or nil.
 func (q *queues) find(p producer, message string) *record {
-	r, _ := q.byMessage.Get(&record{Record: Record{Message: message}, producer: p.number})
+	r, _ := q.byMessage.Get(&record{Message: message, producer: p.number})
 	return r
 }
 

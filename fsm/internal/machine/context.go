@@ -120,7 +120,7 @@ func (ctx *Context) End() {
 
 // Reset returns the context to the state of a new one.
 func (ctx *Context) Reset() {
-	*ctx = Context{Machine: ctx.Machine, Context: call.Context{Host: ctx.Host}}
+	*ctx = Context{Machine: ctx.Machine, Host: ctx.Host}
 }
 
 // outermost returns the context of the client's command: ctx itself, or the context of the calling script.

@@ -116,7 +116,7 @@ func (m *Machine) Check(spec *command.Spec, args [][]byte) (problem string) {
 	if !ok {
 		return ""
 	}
-	st := &state.State{State: call.State{Level: m.Level()}, Settings: *m.Settings()}
+	st := &state.State{Level: m.Level(), Settings: *m.Settings()}
 	ctx := m.reads.contexts.Get().(*Context)
 	defer m.reads.contexts.Put(ctx)
 	ctx.setState(st)

@@ -211,7 +211,7 @@ func (l *Log) RunLine(line string) {
 // CommandWords returns the words of a command.
 func CommandWords(line string) []string {
 	var words []string
-	for _, w := range bytes.Fields([]byte(line)) {
+	for w := range bytes.FieldsSeq([]byte(line)) {
 		words = append(words, string(w))
 	}
 	return words

@@ -59,7 +59,7 @@ func (l *Log) MoveStep(want ownership.Answer, item []byte) {
 func BeginMove(from, to *Log, set slots.Set) *Move {
 	from.T.Helper()
 	o := from.M.Ownership()
-	v := &Move{Attempt: fsm.Attempt{From: o.Group, To: to.M.Ownership().Group, Number: o.LastAttempt + 1, Slots: set}, Source: from, Target: to}
+	v := &Move{From: o.Group, To: to.M.Ownership().Group, Number: o.LastAttempt + 1, Slots: set, Source: from, Target: to}
 	from.MoveStep(ownership.OK, fsm.Leave(v.Attempt))
 	to.MoveStep(ownership.OK, fsm.Arrive(v.Attempt))
 	var err error

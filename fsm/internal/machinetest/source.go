@@ -36,7 +36,7 @@ func NewStreamingAt(t *testing.T, level uint64) *SourceLog {
 	l := newSourceLogAt(t, level)
 	l.Answer(fsm.FollowSource("old:1"), "+OK")
 	l.Answer(l.Position().Load(1001, 0), ":1")
-	l.Answer(l.Position().Stream(fsm.Source{SourcePosition: fsm.SourcePosition{Generation: 1002, Offset: 100}, ID: SourceID}), ":1")
+	l.Answer(l.Position().Stream(fsm.Source{Generation: 1002, Offset: 100, ID: SourceID}), ":1")
 	return l
 }
 

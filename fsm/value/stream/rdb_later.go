@@ -33,7 +33,7 @@ func (s *Stream) EncodeKey(w *snapshot.Writer, key []byte) {
 // DecodeAll is like Decode, but keeps the Extras, and corrects a stored length that exceeds the number of entries. The stream gets the
 // given retention if type t does not store a retention.
 func DecodeAll(r *snapshot.Reader, t snapshot.Type, m *value.Memory, retention idempotence.Retention) (*Stream, error) {
-	b := laterBuilder{builder: builder{m: m, s: New(m)}}
+	b := laterBuilder{m: m, s: New(m)}
 	b.s.Producers.SetRetention(retention)
 	if err := r.Stream(t, &b); err != nil {
 		return nil, err

@@ -300,11 +300,9 @@ func (ac *ACL) refusesDatabaseRules(caller session.Caller, out reply.Sink) bool 
 
 func aclDeluser(caller session.Caller, args [][]byte, out reply.Sink) {
 	names := stringsOf(args[2:])
-	for _, name := range names {
-		if name == acl.Default {
-			out.Error("ERR The 'default' user cannot be removed")
-			return
-		}
+	if slices.Contains(names, acl.Default) {
+		out.Error("ERR The 'default' user cannot be removed")
+		return
 	}
 	caller.ChangeUsers(fsm.DeleteUsers(names...), out)
 }
@@ -375,8 +373,7 @@ func (ac *ACL) aclSave(caller session.Caller, _ [][]byte, out reply.Sink) {
 func LoadUsers(path string, table *command.Table, allChannels bool) (*acl.Users, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
-		var e *fs.PathError
-		if errors.As(err, &e) {
+		if e, ok := errors.AsType[*fs.PathError](err); ok {
 			err = e.Err
 		}
 		reason := err.Error()

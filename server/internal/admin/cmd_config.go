@@ -148,9 +148,8 @@ func (cf *Config) configRewrite(caller session.Caller, _ [][]byte, out reply.Sin
 
 // systemError returns the text of an error as redis-server prints it: without the path, and with a capital letter.
 func systemError(err error) string {
-	var path *fs.PathError
 	text := err.Error()
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		text = path.Err.Error()
 	}
 	return strings.ToUpper(text[:1]) + text[1:]

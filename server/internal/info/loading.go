@@ -56,7 +56,7 @@ type loadState struct {
 func (rep *Reporter) loadState(now time.Time) loadState {
 	ready := rep.Node.Ready.Load()
 	m := rep.LongWork.load.Load()
-	l := loadState{Reading: meter.Reading{Began: rep.Node.Stats.Started}}
+	l := loadState{Began: rep.Node.Stats.Started}
 	lacksData := rep.Node.Cluster() == nil || rep.Node.Machine.Source().Incomplete() || rep.Node.Machine.Unloaded()
 	loadsAtStart := m != nil && !ready
 	l.loading = lacksData || loadsAtStart || rep.Node.ClusterMap().IsRestoring()

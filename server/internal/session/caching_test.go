@@ -25,10 +25,10 @@ func TestRemembered(t *testing.T) {
 	}{
 		{nil, "get a; get b", ""},
 		{&tracking.Client{}, "get a; set a 1; get b", "R-R"},
-		{&tracking.Client{Options: tracking.Options{OptIn: true}}, "get a; client caching yes; get b; get c", "--RR"},
-		{&tracking.Client{Options: tracking.Options{OptOut: true}}, "get a; client caching no; get b; get c", "R---"},
+		{&tracking.Client{OptIn: true}, "get a; client caching yes; get b; get c", "--RR"},
+		{&tracking.Client{OptOut: true}, "get a; client caching no; get b; get c", "R---"},
 		{&tracking.Client{}, "get a; client tracking off; get b", "R--"},
-		{&tracking.Client{Options: tracking.Options{Bcast: true}}, "get a", "-"},
+		{&tracking.Client{Bcast: true}, "get a", "-"},
 	} {
 		var multi transaction
 		for line := range strings.SplitSeq(c.queue, ";") {

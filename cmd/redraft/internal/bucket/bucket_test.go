@@ -207,7 +207,7 @@ func TestSpansOfGroupsThatComeAndGo(t *testing.T) {
 		ends   []End
 		want   string
 	}{
-		{"added during an outage", GroupRecord{Reach: Reach{Index: 9, Time: 100}, Since: 30}, nil, "[{10 30} {40 100}]"},
+		{"added during an outage", GroupRecord{Index: 9, Time: 100, Since: 30}, nil, "[{10 30} {40 100}]"},
 		{"dropped", GroupRecord{Reach: reach, Left: 80}, []End{{Index: 9}}, "[{40 100}]"},
 		{"dropped, and its last segment is lost", GroupRecord{Reach: reach, Left: 80}, []End{{Index: 9}, {Index: 12}}, "[{40 60} {80 100}]"},
 		{"abandoned, or dropped during an outage", GroupRecord{Reach: reach, Left: 80}, nil, "[{40 60} {80 100}]"},

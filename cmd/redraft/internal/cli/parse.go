@@ -141,8 +141,8 @@ func FlagNames(flags *pflag.FlagSet) []string {
 
 // Redact returns arg in a form that is safe for an error message: it leaves out the user and the password of a URL.
 func Redact(arg string) string {
-	if at := strings.LastIndex(arg, "@"); at >= 0 && strings.Contains(arg[:at], ":") {
-		return "…" + arg[at:]
+	if user, rest, ok := strings.CutLast(arg, "@"); ok && strings.Contains(user, ":") {
+		return "…@" + rest
 	}
 	return arg
 }

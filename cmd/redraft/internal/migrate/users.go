@@ -30,7 +30,7 @@ func readUsers(ctx context.Context, s server) (users []user, err error) {
 func parseUser(line string) (u user) {
 	name, rules, _ := strings.Cut(strings.TrimPrefix(line, "user "), " ")
 	u.name = name
-	for _, word := range strings.Split(rules, " ") {
+	for word := range strings.SplitSeq(rules, " ") {
 		if strings.HasPrefix(word, "#") {
 			u.hashes = append(u.hashes, word)
 		} else if word != "" {

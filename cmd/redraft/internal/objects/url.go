@@ -43,15 +43,14 @@ func CheckURL(url string) error {
 // the URL names only a bucket, or ends with a slash.
 func SplitURL(url string) (parent, name string) {
 	path, query, hasQuery := strings.Cut(url, "?")
-	slash := strings.LastIndex(path, "/")
-	if slash < len(scheme) {
+	parent, name, hasSlash := strings.CutLast(path, "/")
+	if !hasSlash || len(parent) < len(scheme) {
 		return url, ""
 	}
-	parent = path[:slash]
 	if hasQuery {
 		parent += "?" + query
 	}
-	return parent, path[slash+1:]
+	return parent, name
 }
 
 func parseURL(raw string) (location, error) {

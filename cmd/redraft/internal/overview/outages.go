@@ -158,7 +158,7 @@ func (j *judgement) failBusy(name string) {
 
 // Busy returns what is known about a cluster when the node at addr answers INFO with BUSY: a single problem, and no nodes or groups.
 func Busy(addr string) Cluster {
-	j := judgement{Cluster: Cluster{Pending: addr + " is busy", Nodes: []Node{}, Groups: []Group{}, Work: []Work{}}}
+	j := judgement{Pending: addr + " is busy", Nodes: []Node{}, Groups: []Group{}, Work: []Work{}}
 	j.failBusy(addr)
 	j.Problems[0].Text += " To see the cluster, ask another node."
 	return j.Cluster

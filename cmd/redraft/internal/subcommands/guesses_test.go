@@ -19,7 +19,7 @@ func TestGuessesAreCurrent(t *testing.T) {
 	texts := slices.Collect(maps.Values(member.Command(p.Env).Guesses))
 	for _, g := range guesses() {
 		texts = append(texts, g.advice)
-		for _, word := range strings.Fields(g.words) {
+		for word := range strings.FieldsSeq(g.words) {
 			if _, ok := cli.Find(commands, word); ok {
 				t.Errorf("%s is a subcommand", word)
 			}

@@ -118,7 +118,7 @@ func (c *coordinator) acquire(ctx context.Context, old *bucket.Lease) (*held, er
 	case c.waiting && !isReplaced && c.expiry.expiredFor(old.Nonce) < bucket.IncumbentGrace:
 		return nil, errors.New("the lease of another cluster has expired, and this cluster is about to take it over")
 	}
-	next := held{Lease: bucket.Lease{Acquired: c.nonce}, asOf: c.progress().asOf}
+	next := held{Acquired: c.nonce, asOf: c.progress().asOf}
 	if memo.Branch != "" && memo.Branch != old.Branch && !c.disowned {
 		// The cluster continues its own branch, unless a copy of the cluster has written to that branch since.
 		saved, err := bucket.ReadSavedLease(ctx, c.Store, memo.Branch)
@@ -138,7 +138,7 @@ func (c *coordinator) acquire(ctx context.Context, old *bucket.Lease) (*held, er
 // fork leaves the branch of h, because a group's log contradicts it.
 func (c *coordinator) fork(ctx context.Context, h *held) error {
 	c.Log.Warn("the bucket has entries that this cluster's log contradicts: the cluster was rolled back or copied", "branch", h.Branch)
-	next, err := c.beginBranch(ctx, &h.Lease, held{Lease: bucket.Lease{Acquired: c.nonce, Nonce: h.Nonce}, asOf: h.asOf})
+	next, err := c.beginBranch(ctx, &h.Lease, held{Acquired: c.nonce, Nonce: h.Nonce, asOf: h.asOf})
 	if err == nil {
 		*h = *next
 	}

@@ -25,12 +25,12 @@ type tail struct {
 
 // newChain returns the tail of a chain that will begin with the entry at start.
 func newChain(start uint64) *tail {
-	return &tail{Segment: bucket.Segment{Start: start, First: start, Last: start - 1}}
+	return &tail{Start: start, First: start, Last: start - 1}
 }
 
 // tailAfter returns the tail that follows a segment.
 func tailAfter(s bucket.Segment) *tail {
-	return &tail{Segment: bucket.Segment{Start: s.Start, First: s.Last + 1, Last: s.Last, Time: s.Time, Before: s.Sum, Sum: s.Sum}}
+	return &tail{Start: s.Start, First: s.Last + 1, Last: s.Last, Time: s.Time, Before: s.Sum, Sum: s.Sum}
 }
 
 func (t *tail) isEmpty() bool { return len(t.frames) == 0 }

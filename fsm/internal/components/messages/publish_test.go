@@ -32,7 +32,7 @@ func TestPublish(t *testing.T) {
 	}
 	in := func(line string) []byte {
 		var args [][]byte
-		for _, w := range strings.Fields(line) {
+		for w := range strings.FieldsSeq(line) {
 			args = append(args, []byte(w))
 		}
 		return logitem.Append(nil, 0, args)

@@ -149,7 +149,7 @@ func TestSnapshotsAtEachStage(t *testing.T) {
 	for i := range 10 {
 		both(a, a2, machine.Item("SET", fmt.Sprint("{x}", i), "v", "PX", fmt.Sprint(100+3*i)))
 	}
-	v := &machinetest.Move{Attempt: fsm.Attempt{From: 0, To: 1, Number: 1, Slots: machinetest.SlotsOf("x")}, Source: a, Target: b}
+	v := &machinetest.Move{From: 0, To: 1, Number: 1, Slots: machinetest.SlotsOf("x"), Source: a, Target: b}
 	both(a, a2, fsm.Leave(v.Attempt))
 	both(b, b2, fsm.Arrive(v.Attempt))
 	v.Sender, _ = a.M.Send(v.Attempt)

@@ -71,7 +71,7 @@ func followCommand(ctx *machine.Context) {
 	case st.Keys() > 0:
 		ctx.Out.Error(errReplicaofNotEmpty)
 	default:
-		*s = Source{SourcePosition: SourcePosition{Generation: st.Index}, Stage: SourceWaiting, Addr: addr}
+		*s = Source{Generation: st.Index, Stage: SourceWaiting, Addr: addr}
 		waiting.Of(ctx.Machine).EndAll(errBecameReplica) // blocked commands would pop elements that the source still has
 		ctx.Out.Status("OK")
 	}
@@ -106,7 +106,7 @@ func cutOverCommand(ctx *machine.Context) {
 	case offset != s.Offset || s.Stopped != "":
 		ctx.Out.Error(fmt.Sprintf("%s: it has the stream up to offset %d, and the server is at %d", errFailoverBehind, s.Offset, offset))
 	default:
-		*s = Source{SourcePosition: SourcePosition{Offset: offset}, ID: id}
+		*s = Source{Offset: offset, ID: id}
 		ctx.Out.Status("OK")
 	}
 }
@@ -165,7 +165,7 @@ func sourceLoadCommand(ctx *machine.Context, s *Source, a *stepArguments) bool {
 		return false
 	}
 	deleteForSource(ctx)
-	*s = Source{SourcePosition: SourcePosition{Generation: next}, Stage: SourceLoading, Addr: s.Addr, Total: total}
+	*s = Source{Generation: next, Stage: SourceLoading, Addr: s.Addr, Total: total}
 	return true
 }
 

@@ -33,7 +33,7 @@ func TestSuite(t *testing.T) {
 		step(progress().Load(101, 50))
 		step(progress().Apply(50, 0, [][]byte{componenttest.Item("SET loaded 1 PX 1000")}))
 		l.Fail("GET loaded")
-		step(progress().Stream(source.Source{SourcePosition: source.SourcePosition{Generation: 102, Offset: 1000}, ID: "id"}))
+		step(progress().Stream(source.Source{Generation: 102, Offset: 1000, ID: "id"}))
 		step(progress().Apply(1030, 0, [][]byte{componenttest.Item("SET streamed 2")}))
 		l.Fail("SET refused 3")
 		l.Want("GET streamed", `"2"`)

@@ -174,7 +174,7 @@ func TestOnceMoves(t *testing.T) {
 	once(a, ":5", "stays", "INCRBY y 5")
 	once(a, ":1", "stays", "INCR z")
 
-	v = &machinetest.Move{Attempt: fsm.Attempt{From: 1, To: 2, Number: ownership.Fenced + 1, Slots: machinetest.SlotsOf("x")}, Source: b,
+	v = &machinetest.Move{From: 1, To: 2, Number: ownership.Fenced + 1, Slots: machinetest.SlotsOf("x"), Source: b,
 		Target: c}
 	sender, end, err := b.M.SendSalvaged(v.Attempt)
 	v.Sender = sender

@@ -18,7 +18,7 @@ func TestTrackerAuthors(t *testing.T) {
 	me, other := &logitem.Origin{Node: "me", Session: 1}, logitem.Origin{Node: "other", Session: 2, Request: 3}
 	line := func(s string) [][]byte {
 		var args [][]byte
-		for _, w := range strings.Fields(s) {
+		for w := range strings.FieldsSeq(s) {
 			args = append(args, []byte(w))
 		}
 		return args

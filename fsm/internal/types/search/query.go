@@ -68,7 +68,7 @@ func (r reader) declare(s command.Spec) *command.Spec {
 	s.Flags = command.ReadOnly
 	s.Handler = call.Handler(r.handle)
 	s.Spread = command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinByCommand}
-	s.Hooks = &call.IndexHooks{SlotHooks: call.SlotHooks{AllKeys: call.InDatabase0}, Merge: r.merge, Cursor: r.cursor}
+	s.Hooks = &call.IndexHooks{AllKeys: call.InDatabase0, Merge: r.merge, Cursor: r.cursor}
 	return &s
 }
 

@@ -22,7 +22,7 @@ func TestGeoSortCountsComparisons(t *testing.T) {
 		for i := range found {
 			found[i].distance = float64(distances[i])
 		}
-		ctx := &call.Context{Writing: true, State: &call.State{Level: level}, Meter: call.Meter{Budget: call.UnboundedWork}}
+		ctx := &call.Context{Writing: true, State: &call.State{Level: level}, Budget: call.UnboundedWork}
 		sortPoints(ctx, found, 1, places-1)
 		want := 0
 		if level >= call.LevelAllWork {

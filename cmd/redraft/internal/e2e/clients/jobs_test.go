@@ -313,7 +313,7 @@ func jobsOnRedis(t *harness.T, jobs, kills int) {
 	}
 	awaitFirstJobs(t, runs)
 	pause := time.Duration(jobs) * jobInterval / time.Duration(kills)
-	for killed := 0; killed < kills; killed++ {
+	for range kills {
 		p.Kill()
 		time.Sleep(time.Second)
 		p.Start()

@@ -33,11 +33,9 @@ func testSubscribersEverywhere(t *harness.T) {
 	stop := make(chan struct{})
 	published := make([][]publishResult, len(nodes))
 	for i := range nodes {
-		wait.Add(1)
-		go func() {
-			defer wait.Done()
+		wait.Go(func() {
 			published[i] = publishUntil(stop, nodes[i], strconv.Itoa(i), acked)
-		}()
+		})
 	}
 	more := func(what string) {
 		t.Helper()

@@ -278,7 +278,7 @@ func asProtocol(want string, protocol int) string {
 // flat returns a reply without its aggregates. RESP3 nests some replies that are flat arrays in RESP2.
 func flat(reply string) string {
 	var b strings.Builder
-	for _, line := range strings.Split(reply, "\n") {
+	for line := range strings.SplitSeq(reply, "\n") {
 		if text := strings.TrimLeft(line, " "); text != "" && !strings.ContainsRune("*%~>", rune(text[0])) {
 			b.WriteString(text + "\n")
 		}

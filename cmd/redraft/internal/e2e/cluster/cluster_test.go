@@ -104,7 +104,7 @@ func benchmark(t *harness.T, p *harness.Node) {
 	if status != 0 || strings.Contains(strings.ToLower(out+errs), "error") {
 		t.Fatalf("redis-benchmark: status %d\n%s%s", status, out, errs)
 	}
-	for _, line := range strings.Split(out, "\n") {
+	for line := range strings.SplitSeq(out, "\n") {
 		if i := strings.LastIndex(line, "\r"); strings.Contains(line, "requests per second") {
 			t.Log(line[i+1:])
 		}

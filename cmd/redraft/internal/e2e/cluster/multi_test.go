@@ -26,9 +26,7 @@ func testWatchCounter(t *harness.T) {
 	var confirmed, unknown atomic.Int64
 	var wait sync.WaitGroup
 	for i := range clients {
-		wait.Add(1)
-		go func() {
-			defer wait.Done()
+		wait.Go(func() {
 			for done := 0; done < each; {
 				switch ok, err := incrementWatched(nodes[(i+int(unknown.Load()))%len(nodes)]); {
 				case err != nil && ok:
@@ -41,7 +39,7 @@ func testWatchCounter(t *harness.T) {
 					done++
 				}
 			}
-		}()
+		})
 	}
 	redistest.Eventually(t, "a third of the increments", func() error { return harness.AtLeast(confirmed.Load(), int64(clients*each/3)) })
 	lead := harness.Leader(t, nodes)
@@ -108,11 +106,9 @@ func testQueueWorkers(t *harness.T) {
 	q := &queue{seen: map[string]int{}, stop: make(chan struct{})}
 	var wait sync.WaitGroup
 	for i := range workers {
-		wait.Add(1)
-		go func() {
-			defer wait.Done()
+		wait.Go(func() {
 			q.work(nodes, i)
-		}()
+		})
 	}
 	pushed := 0
 	for pushed < elements {

@@ -29,13 +29,11 @@ func testLockScript(t *harness.T) {
 	l := &lockCheck{t: t}
 	var wait sync.WaitGroup
 	for i := range clients {
-		wait.Add(1)
-		go func() {
-			defer wait.Done()
+		wait.Go(func() {
 			for done := 0; done < each; done++ {
 				l.hold(nodes, i, fmt.Sprintf("%d:%d", i, done))
 			}
-		}()
+		})
 	}
 	redistest.Eventually(t, "a third of the increments", func() error { return harness.AtLeast(l.done.Load(), int64(clients*each/3)) })
 	lead := harness.Leader(t, nodes)

@@ -113,12 +113,12 @@ func (p *Node) Scrape() Metrics {
 	values := Metrics{}
 	for line := range strings.Lines(p.ScrapeText()) {
 		if line, isRedraft := strings.CutPrefix(line, "redraft_"); isRedraft {
-			at := strings.LastIndex(line, " ")
-			value, err := strconv.ParseFloat(strings.TrimSpace(line[at:]), 64)
+			name, number, _ := strings.CutLast(line, " ")
+			value, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 			if err != nil {
 				p.T.Fatal(err)
 			}
-			values[line[:at]] = value
+			values[name] = value
 		}
 	}
 	return values

@@ -54,7 +54,7 @@ func (p *Node) InfoField(name string) (string, error) {
 // Figure returns the value of a numeric field of INFO.
 func (p *Node) Figure(section, name string) int64 {
 	p.T.Helper()
-	for _, line := range strings.Split(fmt.Sprint(p.Must("INFO", section)), "\r\n") {
+	for line := range strings.SplitSeq(fmt.Sprint(p.Must("INFO", section)), "\r\n") {
 		if text, ok := strings.CutPrefix(line, name+":"); ok {
 			n, err := strconv.ParseInt(text, 10, 64)
 			if err != nil {

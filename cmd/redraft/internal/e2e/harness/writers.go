@@ -73,8 +73,7 @@ func (w *Writers) write(id int) {
 		case unknown:
 			w.Unknown.Add(1)
 			seq++
-			var refusal client.Error
-			if !errors.As(err, &refusal) {
+			if _, ok := errors.AsType[client.Error](err); !ok {
 				_ = c.Close()
 				c = nil
 				node++

@@ -27,7 +27,7 @@ func pageCommands(t *harness.T, page, heading string) []string {
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	var commands []string
-	for _, line := range strings.Split(section, "\n") {
+	for line := range strings.SplitSeq(section, "\n") {
 		command := strings.TrimSpace(line)
 		first, _, _ := strings.Cut(strings.TrimPrefix(command, "bin/"), " ")
 		if command != line && slices.Contains([]string{"redraft", "redis-cli", "make"}, first) {

@@ -33,7 +33,7 @@ func testReadme(t *harness.T) {
 	}
 	flags := t.ReadRepository("cmd/redraft/testdata/stable/flags.txt")
 	for _, name := range []string{"README.md", "Dockerfile", "docker-compose.yml", "Makefile"} {
-		for _, line := range strings.Split(t.ReadRepository(name), "\n") {
+		for line := range strings.SplitSeq(t.ReadRepository(name), "\n") {
 			if !strings.Contains(line, "redraft") && !strings.Contains(line, "$(BIN)") && !strings.Contains(line, "- --") {
 				continue
 			}

@@ -113,7 +113,7 @@ func killChild(t *harness.T, dev, node *harness.Node) {
 // childPid asks a node that `redraft dev` runs for its process id.
 func childPid(t *harness.T, dev, node *harness.Node) int {
 	t.Helper()
-	for _, line := range strings.Split(node.Must("INFO", "server").(string), "\r\n") {
+	for line := range strings.SplitSeq(node.Must("INFO", "server").(string), "\r\n") {
 		if text, ok := strings.CutPrefix(line, "process_id:"); ok {
 			pid, err := strconv.Atoi(text)
 			if err != nil || pid == dev.Pid() {

@@ -177,7 +177,7 @@ func (p place) newRound(first ...string) round {
 
 // addFlush adds a FLUSHDB, which the place's group must refuse.
 func (r *round) addFlush(first ...string) {
-	one := &request{kind: kind{name: "flush", steps: []step{{flushes, "FLUSHDB", "OK", ""}}}, conn: r.dial()}
+	one := &request{name: "flush", steps: []step{{flushes, "FLUSHDB", "OK", ""}}, conn: r.dial()}
 	one.conn.Run(first...)
 	r.requests = append(r.requests, one)
 }

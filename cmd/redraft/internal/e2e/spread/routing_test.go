@@ -26,7 +26,7 @@ func TestRouting(t *testing.T) { harness.Simulated(t, testRouting) }
 func testRouting(t *harness.T) {
 	c := t.StartUnspread(4, "--max-item-bytes", strconv.Itoa(maxItemBytes), "--replica-writes", "forward",
 		"--notify-keyspace-events", "K$")
-	r := &routingCase{relayCase: relayCase{SpreadCluster: c, tag: "{none}"}, root: t}
+	r := &routingCase{SpreadCluster: c, tag: "{none}", root: t}
 	for _, part := range []struct {
 		name string
 		run  func(*harness.T)

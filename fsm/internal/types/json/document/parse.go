@@ -24,7 +24,7 @@ func ParseInto(scratch *[]byte, text []byte, m Meter) (Node, error) {
 	if !utf8.Valid(text) {
 		return Node{}, ErrNotUTF8
 	}
-	p := parser{builder: builder{run: run{data: (*scratch)[:0]}, meter: m}, text: text}
+	p := parser{data: (*scratch)[:0], meter: m, text: text}
 	if err := p.value(0); err != nil {
 		return Node{}, err
 	}

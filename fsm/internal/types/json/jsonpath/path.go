@@ -87,7 +87,7 @@ func Parse(text []byte, m module.Meter) (*Path, error) {
 	case IsLegacy(text):
 		prefix = "$."
 	}
-	p := parser{scanner: scanner{text: append([]byte(prefix), text...), at: 1}, meter: m}
+	p := parser{text: append([]byte(prefix), text...), at: 1, meter: m}
 	path := &Path{segments: p.segments()}
 	p.skipSpace()
 	if p.at < len(p.text) {

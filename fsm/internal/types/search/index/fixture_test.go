@@ -62,7 +62,7 @@ func (f *fixture) set(key string, content ...string) int64 {
 
 func (f *fixture) context() *call.Context {
 	return &call.Context{DB: f.db, Now: f.now, State: &call.State{Clock: f.now}, Parameters: &call.Parameters{},
-		Meter: call.Meter{Budget: call.UnboundedWork}}
+		Budget: call.UnboundedWork}
 }
 
 func (f *fixture) parse(text string) (*query.Query, error) {

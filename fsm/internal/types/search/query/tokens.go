@@ -25,7 +25,7 @@ type tokens struct {
 }
 
 func newTokens(input []byte, o Options, m module.Meter) tokens {
-	s := tokens{lexer: lexer{dialect1: o.Dialect < 2}, params: o.Params, meter: m}
+	s := tokens{dialect1: o.Dialect < 2, params: o.Params, meter: m}
 	if s.countBytes(len(input)) {
 		s.input = string(input)
 	}

@@ -113,7 +113,7 @@ func (e example) args() [][]byte { return words("command i " + e.rest) }
 
 func (g group) context(e example, out reply.Sink) *call.Context {
 	return &call.Context{DB: g.db, Args: e.args(), Out: out, Now: 1, State: &call.State{Clock: 1}, Parameters: &call.Parameters{},
-		Meter: call.Meter{Budget: call.UnboundedWork}}
+		Budget: call.UnboundedWork}
 }
 
 // recorded returns a reply without the figures of FT.HYBRID and FT.PROFILE, which depend on the groups.

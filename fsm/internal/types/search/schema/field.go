@@ -27,7 +27,7 @@ func (d *Definition) parseFields(a *arguments) {
 }
 
 func (d *Definition) parseField(a *arguments) Field {
-	f := Field{Source: Source{Identifier: a.next("SCHEMA")}, Position: len(d.Fields)}
+	f := Field{Identifier: a.next("SCHEMA"), Position: len(d.Fields)}
 	f.Name = f.Identifier
 	if a.accept("AS") {
 		f.Name = a.next("AS")
