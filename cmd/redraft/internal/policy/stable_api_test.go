@@ -73,12 +73,21 @@ var qualifiedName = regexp.MustCompile(`\w[\w./-]*\.\w+`)
 
 func (a *api) add(name, description string) { a.lines = append(a.lines, name+": "+description) }
 
-func (a *api) addPackage(pkg *types.Package) {
+func (a *api) addAliases(pkg *types.Package) {
 	for _, name := range pkg.Scope().Names() {
-		// An exported function may use an unexported type, so that type may also move and leave an alias.
 		if o, ok := pkg.Scope().Lookup(name).(*types.TypeName); ok && o.IsAlias() {
 			a.aliases[qualify(o)] = typeText(o.Type())
 		}
+	}
+}
+
+func (a *api) addPackage(pkg *types.Package) {
+	// An exported name may use a type that is unexported or imported, such as json.RawMessage. These may also move and leave an alias.
+	a.addAliases(pkg)
+	for _, imported := range pkg.Imports() {
+		a.addAliases(imported)
+	}
+	for _, name := range pkg.Scope().Names() {
 		if !token.IsExported(name) {
 			continue
 		}
