@@ -127,7 +127,7 @@ func (in *installer) isRoutine(heartbeat *raft.AppendEntriesRequest) bool {
 // follow makes raft a follower of the leader that sends a snapshot, by passing it a heartbeat from that leader. Otherwise a candidate would
 // remain a candidate during the installation. It returns false if the Transport is closed.
 func (in *installer) follow(request *raft.InstallSnapshotRequest) bool {
-	heartbeat := &raft.AppendEntriesRequest{RPCHeader: request.RPCHeader, Term: request.Term, Leader: request.Leader}
+	heartbeat := &raft.AppendEntriesRequest{RPCHeader: request.RPCHeader, Term: request.Term}
 	if in.isRoutine(heartbeat) {
 		return true
 	}

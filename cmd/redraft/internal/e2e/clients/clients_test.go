@@ -316,8 +316,8 @@ func scanUseCase(t *harness.T, ctx context.Context, on []*redis.Client) {
 		}
 		found := map[string]bool{}
 		each := client.Scan(ctx, 0, "set:*", 7).Iterator()
-		for each.Next(ctx) {
-			found[each.Val()] = true
+		for key := range each.Vals(ctx) {
+			found[key] = true
 		}
 		if each.Err() != nil || len(found) != 50 {
 			t.Errorf("node %d: SCAN returned %d keys, %v, want 50", i+1, len(found), each.Err())
