@@ -441,6 +441,6 @@ func TestTransferDuringTransfer(t *testing.T) {
 		if err := leader.TransferLeadership(testContext(t), 0, f.ID()); errors.Is(err, reconfig.ErrTargetBehind) || err == nil {
 			t.Errorf("the second transfer: %v, want an error that says that the first one is in progress", err)
 		}
-		<-first
+		t.Log("the first transfer:", <-first)
 	})
 }

@@ -127,7 +127,9 @@ func TestCloseAfterPanicWithLock(t *testing.T) {
 		n, _, failures := startBroken(t, "")
 		var lock waitlock.Mutex
 		goInServer(n.srv, func() { lock.Lock(); panic("under a lock") })
-		<-failures
+		if <-failures == nil {
+			t.Error("the panic was reported without an error")
+		}
 		goInServer(n.srv, lock.Lock)
 		if n.srv.Close(t.Context()) == nil {
 			t.Error("Close does not report the goroutine")
@@ -215,7 +217,9 @@ func TestPanicDuringAccept(t *testing.T) {
 		time.Sleep(time.Millisecond)
 		late, client := net.Pipe()
 		l.conns <- late
-		<-failures
+		if <-failures == nil {
+			t.Error("the panic was reported without an error")
+		}
 		_, _ = io.WriteString(client, request("set", "k", "v"))
 		if reply, err := bufio.NewReader(client).ReadString('\n'); err == nil {
 			t.Errorf("the client got %q after the panic", reply)
