@@ -24,18 +24,30 @@ func TestOrderOfArrival(t *testing.T) {
 		t.Skip("only epoll knows the order of arrival")
 	}
 	first, second, other := n.dial(), n.dial(), n.dial()
-	wrong := 0
-	for range 1000 {
+	// A worker that stands still for a millisecond, because other programs need the processors, is overtaken by design. The PING is served
+	// after both commands, so a prompt reply shows that this has not happened.
+	var prompt, wrong int
+	for tries := 0; prompt < 1000; tries++ {
+		if tries == 50_000 {
+			t.Fatalf("only %d of %d tries took less than a millisecond", prompt, tries)
+		}
+		began := time.Now()
 		first.send("blpop list 0")
 		second.send("blpop list 0")
+		other.expect("ping", "+PONG")
+		took := time.Since(began)
 		n.waitBlocked(2)
 		other.expect("rpush list a b", ":2")
-		if a, b := first.read(), second.read(); a != "[list a]" || b != "[list b]" {
-			wrong++
+		a, b := first.read(), second.read()
+		if took < time.Millisecond {
+			prompt++
+			if a != "[list a]" || b != "[list b]" {
+				wrong++
+			}
 		}
 	}
-	if wrong > 10 { // it may be if the server stands still for a millisecond, because other programs need the processors
-		t.Errorf("the second client was first in %d of 1000 tries", wrong)
+	if wrong > 3 { // the first commands of new connections may change places
+		t.Errorf("the second client was first in %d of %d tries", wrong, prompt)
 	}
 }
 
