@@ -410,12 +410,12 @@ PEERS ?= $(REFERENCES)/redis-8.6/redis-server,$(REFERENCES)/valkey-9.1/valkey-se
 
 .PHONY: bench
 bench: build references ## what docs/reference/performance.md reports, beside Redis and Valkey: about an hour on an idle machine
-	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
-	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-none,redraft R1 R2 M1
-	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-wait,redraft A1 A1c A2m A3x A8m A8x A2p
-	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' -rtt 1ms throughput redis-wait,redraft A1 A2m A3x
-	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' -rtt 10ms throughput redis-wait,redraft W2
-	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-always,redraft-one W2 W4
+	$(GO) run ./cmd/bench -rounds 7 -for 1s -peers '$(PEERS)' throughput redis-wait,redraft W1 W2 W3 W4 W5 L1 R3
+	$(GO) run ./cmd/bench -rounds 7 -for 1s -peers '$(PEERS)' throughput redis-none,redraft R1 R2 M1
+	$(GO) run ./cmd/bench -rounds 7 -for 1s -peers '$(PEERS)' throughput redis-wait,redraft A1 A1c A2m A3x A8m A8x A2p
+	$(GO) run ./cmd/bench -rounds 7 -for 1s -peers '$(PEERS)' -rtt 1ms throughput redis-wait,redraft A1 A2m A3x
+	$(GO) run ./cmd/bench -rounds 7 -for 1s -peers '$(PEERS)' -rtt 10ms throughput redis-wait,redraft W2
+	$(GO) run ./cmd/bench -rounds 7 -for 1s -peers '$(PEERS)' throughput redis-always,redraft-one W2 W4
 	$(GO) run ./cmd/bench throughput redraft,redraft-3,redraft-6 W2 W4 W5
 	$(GO) run ./cmd/bench -rounds 7 across redraft-3
 	$(GO) run ./cmd/bench -for 2s -rtt 10ms across redraft-3 X0 X1 X6
