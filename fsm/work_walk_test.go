@@ -93,7 +93,7 @@ func TestLargeWorkIsCounted(t *testing.T) {
 		if len(spec.Keys) == 0 && spec.IsLogged() {
 			enough = 1 // because the machine must be restored after each call
 		}
-		for try := 0; try < enough || !worked && try < 100; try++ {
+		for try := 0; try < enough || !worked && try < 2000; try++ { // few random arguments suit a command such as INCREX
 			args := w.Invoke(rnd, spec)
 			if !spec.Accepts(len(args)) {
 				continue
