@@ -47,8 +47,8 @@ func decodeMark(b []byte) mark {
 		return mark{}
 	}
 	return mark{
-		index: binary.BigEndian.Uint64(b),
-		term:  binary.BigEndian.Uint64(b[8:]), incarnation: binary.BigEndian.Uint64(b[16:]),
+		index:  binary.BigEndian.Uint64(b),
+		author: author{term: binary.BigEndian.Uint64(b[8:]), incarnation: binary.BigEndian.Uint64(b[16:])},
 	}
 }
 

@@ -91,7 +91,10 @@ func (o *Operator) handOver(ctx context.Context, c *overview.Cluster, leaving ..
 	if len(others) == 0 {
 		return refusal("no other voter is up that could become the leader")
 	}
-	best := max(slices.IndexFunc(others, func(n overview.Node) bool { return hasCaughtUp(c, n.ID) && !n.Draining }), 0)
+	best := slices.IndexFunc(others, func(n overview.Node) bool { return hasCaughtUp(c, n.ID) && !n.Draining })
+	if best < 0 {
+		best = 0
+	}
 	return o.makeLeader(ctx, c, &others[best])
 }
 
