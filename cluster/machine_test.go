@@ -20,6 +20,7 @@ import (
 // with "!" makes Apply panic. A sink is a *testSink.
 type testMachine struct {
 	applyTime atomic.Int64 // how long each entry takes, in ns
+	movingOut atomic.Bool
 
 	mu            sync.Mutex
 	state         testState
@@ -319,3 +320,5 @@ func (m *testMachine) UploadedBytes() int64 {
 	defer m.housekeeping.Unlock()
 	return 0
 }
+
+func (m *testMachine) MovingOut() bool { return m.movingOut.Load() }

@@ -96,3 +96,22 @@ func TestSnapshotAfterCostlyEntries(t *testing.T) {
 		}
 	})
 }
+
+// TestNoQuietSnapshotWhileDataMovesOut: the source of a move applies few entries, but it is not quiet. A snapshot would delay the move and
+// the clients, and store data that is about to be deleted.
+func TestNoQuietSnapshotWhileDataMovesOut(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		n := newTestCluster(t, 1, nil).leader()
+		n.putSlowly(5 * time.Second)
+		for range 3 {
+			n.machine.movingOut.Store(true)
+			time.Sleep(3 * time.Second)
+			n.machine.movingOut.Store(false)
+			time.Sleep(time.Second) // until the next slots leave
+		}
+		if taken := n.Status(0).Snapshots; taken != 0 {
+			t.Fatalf("%d snapshots while data moved out", taken)
+		}
+		redistest.Eventually(t, "a snapshot", func() bool { return n.Status(0).Snapshots == 1 })
+	})
+}

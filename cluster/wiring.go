@@ -495,6 +495,7 @@ func (g *group) wireEnrollment() {
 func (g *group) newHousekeeping() *housekeeping {
 	outages := g.newOutages()
 	level := g.newLevelRaiser()
+	source, canMove := g.machine.(interface{ MovingOut() bool })
 	return &housekeeping{
 		tasks:       g.tasks,
 		stores:      g.stores,
@@ -502,6 +503,9 @@ func (g *group) newHousekeeping() *housekeeping {
 		fatal:       g.fatal,
 		eachRound: func(now time.Time) {
 			g.proposer.Expire(now)
+			if canMove && source.MovingOut() {
+				g.snapshotter.NoteBusy()
+			}
 			g.snapshotter.NotifyIfDue()
 			g.members.Save(g.tasks.SpawnChild)
 			g.transport.CloseStuckPipelines()

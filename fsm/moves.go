@@ -18,6 +18,9 @@ type (
 // Ownership returns the state of the machine's slots, which the caller must not change.
 func (m *Machine) Ownership() *Ownership { return m.core().Ownership() }
 
+// MovingOut reports whether the machine is sending slots to another group, or deleting their keys afterwards. It takes no lock.
+func (m *Machine) MovingOut() bool { return m.Ownership().Stage != ownership.None }
+
 // OnOwnership sets the function that is called after each change of the ownership, under the machine's lock.
 func (m *Machine) OnOwnership(f func(*Ownership)) { m.core().OnOwnership(f) }
 

@@ -14,7 +14,7 @@ const (
 	// Estimates of how fast a snapshot is written, and how fast another node receives and loads it, in bytes per second.
 	writeRate   = 100 << 20
 	installRate = 25 << 20
-	// The Machine is quiet if it has spent less than busyStep on entries during the last quietAfter.
+	// The Machine is quiet if it has spent less than busyStep on entries during the last quietAfter, and NoteBusy was not called.
 	busyStep   = 100 * time.Millisecond
 	quietAfter = 2 * time.Second
 	// quietInterval is the least time between two snapshots that are taken because the Machine is quiet. Each snapshot displaces an older
@@ -27,7 +27,7 @@ const (
 // applyTimes records how long the Machine has taken for entries.
 type applyTimes struct {
 	total    atomic.Int64              // in ns, for all entries that this process has applied
-	busyAt   atomic.Pointer[time.Time] // when total last passed a multiple of busyStep
+	busyAt   atomic.Pointer[time.Time] // when total last passed a multiple of busyStep, or NoteBusy was called
 	restored atomic.Bool               // the Machine has loaded a snapshot, so total does not cover all entries
 	quietAt  atomic.Pointer[time.Time] // when the last snapshot of a quiet Machine began
 }
@@ -49,6 +49,9 @@ func isOlder(p *atomic.Pointer[time.Time], age time.Duration) bool {
 func timeAt(bytes, rate int64) time.Duration {
 	return time.Duration(float64(bytes) / float64(rate) * float64(time.Second))
 }
+
+// NoteBusy records that the Machine is busy with work other than applying entries. That postpones only the snapshot of a quiet Machine.
+func (s *Snapshotter) NoteBusy() { s.applyTimes.busyAt.Store(new(time.Now())) }
 
 // isQuietAfterWork reports whether a snapshot would shorten a restart, and would hardly delay anybody. A busy node waits until replayLimit
 // instead, so that it spends little of its time on snapshots.

@@ -54,6 +54,9 @@ func TestMoveOfOneSlot(t *testing.T) {
 		t.Errorf("pending: %d keys, %d bytes, %q", keys, bytes, largest)
 	}
 	b.Says(":0", "DBSIZE")
+	if !a.M.MovingOut() || b.M.MovingOut() {
+		t.Errorf("MovingOut is %t in the source, and %t in the target", a.M.MovingOut(), b.M.MovingOut())
+	}
 	v.Freeze()
 	a.Says(machinetest.ErrSlotRefused, "SET {x}2 v")
 	a.Says("two!", "GET {x}2")
@@ -63,7 +66,7 @@ func TestMoveOfOneSlot(t *testing.T) {
 	v.Finish()
 	b.Says(":1", "DBSIZE")
 	b.Says("two!", "GET {x}2")
-	if o := a.M.Ownership(); o.Stage != ownership.None || o.Owned.Len() != slots.Count-1 || a.State().Databases[0].Stored() != 1 {
+	if o := a.M.Ownership(); a.M.MovingOut() || o.Owned.Len() != slots.Count-1 || a.State().Databases[0].Stored() != 1 {
 		t.Errorf("the source is %v with %d slots", o.Stage, o.Owned.Len())
 	}
 	a.Check()
