@@ -25,6 +25,7 @@ const (
 	watchEvery          = time.Millisecond
 	minReadyForParallel = 4   // with this many connections ready at once, several workers serve them
 	minQueuedForHelp    = 2   // with this many left in the queue, a worker wakes another one if the limit allows it
+	lateAfterShares     = 2   // a share is late when the other workers have taken this many per CPU since it began
 	maxIdle             = 256 // maximum number of idle workers to keep
 )
 
@@ -46,6 +47,7 @@ type Loop struct {
 	polling  bool        // a worker is polling, or there is no poller
 	round    int         // connections to hand out before the next poll; at first, all that were ready after the last poll
 	share    int         // how many of them a worker takes at once
+	shares   uint64      // shares that workers have taken so far
 	timer    *time.Timer // calls watch
 	watching bool        // the timer is set
 	closed   bool
@@ -126,6 +128,21 @@ func (l *Loop) watch() {
 	l.watching = len(l.active) > 0
 	if l.watching {
 		l.timer.Reset(watchEvery)
+	}
+}
+
+// reclaimLateShare takes back what is left of the oldest share, if the other workers have overtaken it. Usually the operating system has
+// stopped its worker, which then loses a whole time slice. Waiting for watch instead would delay its clients by milliseconds.
+//
+// The worker stays active, so no additional one is started. The order of commands is not at risk: a share can be overtaken only while
+// several workers are allowed. The caller holds the mutex.
+func (l *Loop) reclaimLateShare() {
+	if len(l.active) == 0 {
+		return
+	}
+	oldest := l.active[0]
+	if l.shares-oldest.shareNumber >= uint64(lateAfterShares*l.processors) {
+		oldest.returnShare()
 	}
 }
 

@@ -92,6 +92,38 @@ func TestHandOffReturnsTheShare(t *testing.T) {
 	}
 }
 
+// TestStalledWorkerLosesItsShare: while the operating system has stopped a worker, the others serve its connections, and not only their own.
+// The test takes the place of the stopped worker.
+func TestStalledWorkerLosesItsShare(t *testing.T) {
+	p, err := newPoller()
+	if err != nil {
+		t.Fatal(err)
+	}
+	q := &testLoop{Loop: NewPortable(), t: t}
+	defer q.Close()
+	q.poller, q.waking, q.processors = p, 1, 2
+	if !q.PollsSockets() {
+		return // a share is then a single connection
+	}
+	for range minReadyForParallel {
+		q.Add(func(*Worker) { q.note("served") }).Rearm(true)
+	}
+	for range minReadyForParallel {
+		var busy *Conn
+		busy = q.Add(func(*Worker) { busy.Rearm(true) })
+		busy.Rearm(true)
+	}
+	q.Loop.mu.Lock()
+	q.watching = true // so that watch does not take the share away
+	q.beginRound()
+	stalled := &Worker{loop: q.Loop}
+	stalled.takeShare()
+	q.waking = 0
+	q.wakeWorkerIfNeeded()
+	q.Loop.mu.Unlock()
+	q.expect(slices.Repeat([]string{"served"}, minReadyForParallel)...)
+}
+
 // TestSuspend: a suspended connection gets a turn for each event and each Resume, but none just because its client has left.
 func TestSuspend(t *testing.T) {
 	q := newTestLoop(t)

@@ -14,7 +14,10 @@ type Worker struct {
 	number uint64
 	wake   chan struct{} // receives a value when the worker is woken
 	input  bool          // see HasInput
-	seen   uint64        // the value of turn at the last call of watch; guarded by the mutex of the loop
+
+	// The mutex of the loop guards these.
+	seen        uint64 // the value of turn at the last call of watch
+	shareNumber uint64 // the value of Loop.shares when the worker took its share
 
 	mu       sync.Mutex // locked after the mutex of the loop
 	ready    queue      // the connections of the share whose turns have not begun
@@ -49,6 +52,12 @@ func (w *Worker) deactivate() {
 		return
 	}
 	l.active = slices.Delete(l.active, i, i+1)
+	w.returnShare()
+}
+
+// returnShare puts the turns that the worker has not begun back at the front of the loop's queues. The caller holds the mutex of the loop.
+func (w *Worker) returnShare() {
+	l := w.loop
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l.round += w.ready.length
@@ -79,6 +88,7 @@ func (w *Worker) run() {
 		}
 		l.mu.Lock()
 		w.deactivate()
+		l.reclaimLateShare()
 	}
 }
 
@@ -124,6 +134,8 @@ func (w *Worker) takeShare() {
 	}
 	w.mu.Unlock()
 	l.active = append(l.active, w)
+	l.shares++
+	w.shareNumber = l.shares
 	if l.ready.length >= minQueuedForHelp {
 		l.wakeWorkerIfNeeded()
 	}
