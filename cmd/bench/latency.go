@@ -18,9 +18,12 @@ type disturbance struct {
 	run  func(o *options, c *cluster) error
 }
 
-// latencySample is the result of one round: the p99 of SET in ms, without and with a disturbance, and the seconds that the disturbance
-// took.
-type latencySample struct{ without, with, took float64 }
+// latencySample is the result of one round.
+type latencySample struct {
+	without, with float64 // the p99 of SET in ms, without and with the disturbance
+	longest       float64 // the slowest SET during the disturbance, in ms. One long stall affects too few commands to show in the p99
+	took          float64 // the duration of the disturbance, in seconds
+}
 
 // latency measures the p99 of SET on each system while a snapshot is written and while a redis-server syncs as a replica. It prints the
 // ratio to the p99 that was measured just before, without the disturbance.
@@ -31,17 +34,18 @@ func latency(o *options, names []string) error {
 		return err
 	}
 	width := labelWidth(names)
-	fmt.Printf("%-22s%-*s%16s%16s%8s%10s\n", "SET, 50 connections", width, "", "p99 ms without", "p99 ms with", "ratio", "took s")
+	fmt.Printf("%-22s%-*s%16s%16s%8s%14s%10s\n", "SET, 50 connections", width, "",
+		"p99 ms without", "p99 ms with", "ratio", "max ms with", "took s")
 	for _, d := range []disturbance{{"a snapshot", writeSnapshot}, {"a replica syncs", syncReplica}} {
 		samples, err := inRounds(o, names, func(i int) (latencySample, error) { return measureLatency(o, clusters[i], d) })
 		if err != nil {
 			return fmt.Errorf("%s on %w", d.name, err)
 		}
 		for i, s := range samples {
-			fmt.Printf("%-22s%-*s%16.2f%16.2f%8.2f%10.2f\n", d.name, width, clusters[i].label,
+			fmt.Printf("%-22s%-*s%16.2f%16.2f%8.2f%14.1f%10.2f\n", d.name, width, clusters[i].label,
 				median(o.rounds, func(i int) float64 { return s[i].without }), median(o.rounds, func(i int) float64 { return s[i].with }),
 				median(o.rounds, func(i int) float64 { return s[i].with / s[i].without }),
-				median(o.rounds, func(i int) float64 { return s[i].took }))
+				median(o.rounds, func(i int) float64 { return s[i].longest }), median(o.rounds, func(i int) float64 { return s[i].took }))
 		}
 	}
 	return nil
@@ -63,8 +67,8 @@ func measureLatency(o *options, c *cluster, d disturbance) (latencySample, error
 	if len(without.Errors)+len(with.Errors) > 0 {
 		return latencySample{}, fmt.Errorf("SET has failed: %v %v", without.Errors, with.Errors)
 	}
-	p99 := func(r *load.Result) float64 { return time.Duration(r.Latency.Percentile(99)).Seconds() * 1000 }
-	return latencySample{p99(without), p99(with), with.Duration.Seconds()}, nil
+	ms := func(r *load.Result, p float64) float64 { return time.Duration(r.Latency.Percentile(p)).Seconds() * 1000 }
+	return latencySample{without: ms(without, 99), with: ms(with, 99), longest: ms(with, 100), took: with.Duration.Seconds()}, nil
 }
 
 // writeSnapshot has the first node write a snapshot in the background.
