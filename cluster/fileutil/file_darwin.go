@@ -18,4 +18,4 @@ func (f systemFile) Allocate(size int64) error {
 	return f.Truncate(size)
 }
 
-func (f systemFile) startWriting(int64, int64) error { return errors.ErrUnsupported }
+func (f systemFile) startWriting(int64, int64, int64) error { return errors.ErrUnsupported }

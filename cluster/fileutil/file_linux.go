@@ -18,14 +18,14 @@ func (f systemFile) Allocate(size int64) error {
 	return err
 }
 
-// startWriting starts to write a range of the file to the disk, and waits for the bytes before it. Unlike a sync, it leaves the file's
-// metadata and the cache of the drive alone.
-func (f systemFile) startWriting(offset, size int64) error {
+// startWriting starts to write a range of the file to the disk, and waits for the bytes before the offset waitFor. Unlike a sync, it
+// leaves the file's metadata and the cache of the drive alone.
+func (f systemFile) startWriting(offset, size, waitFor int64) error {
 	return f.control(func(fd int) error {
 		err := unix.SyncFileRange(fd, offset, size, unix.SYNC_FILE_RANGE_WRITE)
-		if err != nil || offset == 0 { // a size of 0 would mean the whole file
+		if err != nil || waitFor <= 0 { // a size of 0 would mean the whole file
 			return err
 		}
-		return unix.SyncFileRange(fd, 0, offset, unix.SYNC_FILE_RANGE_WAIT_BEFORE)
+		return unix.SyncFileRange(fd, 0, waitFor, unix.SYNC_FILE_RANGE_WAIT_BEFORE)
 	})
 }

@@ -6,8 +6,14 @@ import (
 	"os"
 )
 
-// writeBehindBytes is how much a writer from WriteBehind collects before it sends it to the disk. Redis uses the same amount.
-const writeBehindBytes = 4 << 20
+const (
+	// writeBehindStep is how much a writer from WriteBehind collects before it sends it to the disk. A sync of the log may have to wait
+	// for one step. Steps of 4 MiB double the p99 of writes during a snapshot; `bench latency` measures that.
+	writeBehindStep = 256 << 10
+	// writeBehindBytes is how far the writer may get ahead of the disk. It spans many steps, so that a disk with a high latency stays busy.
+	// Redis uses the same amount.
+	writeBehindBytes = 16 * writeBehindStep
+)
 
 // A Syncer is a file that is open for writing, such as a File or an os.File.
 type Syncer interface {
@@ -33,26 +39,30 @@ type writeBehind struct {
 func (w *writeBehind) Write(p []byte) (total int, err error) {
 	for len(p) > 0 && err == nil {
 		var n int
-		n, err = w.file.Write(p[:min(int64(len(p)), w.sent+writeBehindBytes-w.written)])
+		n, err = w.file.Write(p[:min(int64(len(p)), w.sent+writeBehindStep-w.written)])
 		p = p[n:]
 		total += n
 		w.written += int64(n)
-		if err == nil && w.written == w.sent+writeBehindBytes {
+		if err == nil && w.written == w.sent+writeBehindStep {
 			err = w.send()
 		}
 	}
 	return total, err
 }
 
-// send passes the latest bytes to the disk.
+// send passes the latest step to the disk. A file that cannot be written in the background is synced instead, but only once per
+// writeBehindBytes, because a sync is expensive.
 func (w *writeBehind) send() error {
 	from := w.sent
 	w.sent = w.written
 	if f, ok := w.file.(systemFile); ok {
-		err := f.startWriting(from, w.written-from)
+		err := f.startWriting(from, writeBehindStep, w.written-writeBehindBytes)
 		if !errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}
+	}
+	if w.written%writeBehindBytes != 0 {
+		return nil
 	}
 	return w.file.Sync()
 }
