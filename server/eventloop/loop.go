@@ -25,7 +25,7 @@ const (
 	watchEvery          = time.Millisecond
 	minReadyForParallel = 4   // with this many connections ready at once, several workers serve them
 	minQueuedForHelp    = 2   // with this many left in the queue, a worker wakes another one if the limit allows it
-	lateAfterShares     = 2   // a share is late when the other workers have taken this many per CPU since it began
+	lateAfterShares     = 2   // a share is late once other workers have taken this many further shares per CPU
 	maxIdle             = 256 // maximum number of idle workers to keep
 )
 
@@ -131,18 +131,17 @@ func (l *Loop) watch() {
 	}
 }
 
-// reclaimLateShare takes back what is left of the oldest share, if the other workers have overtaken it. Usually the operating system has
-// stopped its worker, which then loses a whole time slice. Waiting for watch instead would delay its clients by milliseconds.
+// reclaimLateShares returns the unserved turns of late shares to the queues; see lateAfterShares. A share is usually late because the
+// operating system has preempted its worker for a whole time slice. Without this, its clients would have to wait for watch.
 //
-// The worker stays active, so no additional one is started. The order of commands is not at risk: a share can be overtaken only while
-// several workers are allowed. The caller holds the mutex.
-func (l *Loop) reclaimLateShare() {
-	if len(l.active) == 0 {
-		return
-	}
-	oldest := l.active[0]
-	if l.shares-oldest.shareNumber >= uint64(lateAfterShares*l.processors) {
-		oldest.returnShare()
+// A late worker still counts as active, so no extra worker is started. A share can become late only while several workers are allowed, and
+// then the order of commands is not guaranteed anyway. The caller holds the mutex.
+func (l *Loop) reclaimLateShares() {
+	for _, w := range l.active { // the oldest share comes first
+		if l.shares-w.shareNumber < uint64(lateAfterShares*l.processors) {
+			return
+		}
+		w.returnShare()
 	}
 }
 

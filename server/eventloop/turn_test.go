@@ -92,36 +92,43 @@ func TestHandOffReturnsTheShare(t *testing.T) {
 	}
 }
 
-// TestStalledWorkerLosesItsShare: while the operating system has stopped a worker, the others serve its connections, and not only their own.
-// The test takes the place of the stopped worker.
-func TestStalledWorkerLosesItsShare(t *testing.T) {
+// TestStalledWorkersLoseTheirShares: if the operating system stops workers, another worker serves the connections in their shares, even
+// while it has work of its own. Until then, they keep their shares. The test takes the place of two stopped workers.
+func TestStalledWorkersLoseTheirShares(t *testing.T) {
+	const share = minReadyForParallel
 	p, err := newPoller()
 	if err != nil {
 		t.Fatal(err)
 	}
 	q := &testLoop{Loop: NewPortable(), t: t}
 	defer q.Close()
-	q.poller, q.waking, q.processors = p, 1, 2
+	q.poller, q.waking, q.processors = p, 1, 3
 	if !q.PollsSockets() {
 		return // a share is then a single connection
 	}
-	for range minReadyForParallel {
+	for range 2 * share {
 		q.Add(func(*Worker) { q.note("served") }).Rearm(true)
 	}
-	for range minReadyForParallel {
+	for range share {
 		var busy *Conn
 		busy = q.Add(func(*Worker) { busy.Rearm(true) })
 		busy.Rearm(true)
 	}
 	q.Loop.mu.Lock()
-	q.watching = true // so that watch does not take the share away
+	q.watching = true // so that watch does not take the shares away
 	q.beginRound()
-	stalled := &Worker{loop: q.Loop}
-	stalled.takeShare()
+	first, second := &Worker{loop: q.Loop}, &Worker{loop: q.Loop}
+	first.takeShare()
+	second.takeShare()
+	second.postpone(second.nextTurn())
+	q.reclaimLateShares()
+	if first.ready.length != share {
+		t.Error("a worker has lost its share before it was late")
+	}
 	q.waking = 0
 	q.wakeWorkerIfNeeded()
 	q.Loop.mu.Unlock()
-	q.expect(slices.Repeat([]string{"served"}, minReadyForParallel)...)
+	q.expect(slices.Repeat([]string{"served"}, 2*share)...)
 }
 
 // TestSuspend: a suspended connection gets a turn for each event and each Resume, but none just because its client has left.

@@ -88,7 +88,7 @@ func (w *Worker) run() {
 		}
 		l.mu.Lock()
 		w.deactivate()
-		l.reclaimLateShare()
+		l.reclaimLateShares()
 	}
 }
 
