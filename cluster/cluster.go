@@ -63,8 +63,8 @@ import "io"
 // Machine is the replicated state to which entries are applied. Apply, Advance, Skip, Snapshot and Restore are called from one
 // goroutine at a time. The other methods may be called from any goroutine at any time.
 //
-// A Machine that sends data to other groups may have a method MovingOut() bool, which must not block. While it returns true, the node does
-// not consider the Machine idle, and so takes only the snapshots that cannot wait.
+// A Machine that sends data to other groups may have a method MovingOut() bool, which must not block. While it returns true, the node skips
+// the early snapshot that it takes of a quiet Machine. Snapshots that are due for other reasons are still taken.
 type Machine interface {
 	// Apply applies a committed entry: its items in order, with the leader's timestamp in ms since the epoch and a random seed.
 	// sinks[i] is the destination for the reply to item i, as passed to Propose or Forward on this node. It is nil unless that caller is

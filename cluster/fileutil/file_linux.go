@@ -18,8 +18,8 @@ func (f systemFile) Allocate(size int64) error {
 	return err
 }
 
-// startWriting starts to write a range of the file to the disk, and waits for the bytes before the offset waitFor. Unlike a sync, it
-// leaves the file's metadata and the cache of the drive alone.
+// startWriting starts to write a range of the file to the disk, and waits until the file's first waitFor bytes have been written.
+// If waitFor is not positive, it does not wait. Unlike a sync, it leaves the file's metadata and the cache of the drive alone.
 func (f systemFile) startWriting(offset, size, waitFor int64) error {
 	return f.control(func(fd int) error {
 		err := unix.SyncFileRange(fd, offset, size, unix.SYNC_FILE_RANGE_WRITE)

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// writeBehindStep is how much a writer from WriteBehind collects before it sends it to the disk. A sync of the log may have to wait
-	// for one step. Steps of 4 MiB double the p99 of writes during a snapshot; `bench latency` measures that.
+	// writeBehindStep is how much a writer from WriteBehind collects before it sends it to the disk. While the disk keeps up, a sync of the
+	// log waits for at most one step. With steps of 4 MiB, the p99 of writes during a snapshot is twice as high (`bench latency`).
 	writeBehindStep = 256 << 10
 	// writeBehindBytes is how far the writer may get ahead of the disk. It spans many steps, so that a disk with a high latency stays busy.
 	// Redis uses the same amount.
@@ -50,7 +50,7 @@ func (w *writeBehind) Write(p []byte) (total int, err error) {
 	return total, err
 }
 
-// send passes the latest step to the disk. A file that cannot be written in the background is synced instead, but only once per
+// send starts writing the latest step to the disk. If the file does not support that, send syncs it instead, but only once per
 // writeBehindBytes, because a sync is expensive.
 func (w *writeBehind) send() error {
 	from := w.sent

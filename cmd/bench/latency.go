@@ -21,7 +21,7 @@ type disturbance struct {
 // latencySample is the result of one round.
 type latencySample struct {
 	without, with float64 // the p99 of SET in ms, without and with the disturbance
-	longest       float64 // the slowest SET during the disturbance, in ms. One long stall affects too few commands to show in the p99
+	longest       float64 // the slowest SET during the disturbance, in ms, up to 1000. One stall affects too few commands to show in the p99
 	took          float64 // the duration of the disturbance, in seconds
 }
 
@@ -67,7 +67,9 @@ func measureLatency(o *options, c *cluster, d disturbance) (latencySample, error
 	if len(without.Errors)+len(with.Errors) > 0 {
 		return latencySample{}, fmt.Errorf("SET has failed: %v %v", without.Errors, with.Errors)
 	}
-	ms := func(r *load.Result, p float64) float64 { return time.Duration(r.Latency.Percentile(p)).Seconds() * 1000 }
+	ms := func(r *load.Result, p float64) float64 {
+		return time.Duration(r.Latency.Percentile(p)).Seconds() * 1000
+	}
 	return latencySample{without: ms(without, 99), with: ms(with, 99), longest: ms(with, 100), took: with.Duration.Seconds()}, nil
 }
 

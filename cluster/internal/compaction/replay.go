@@ -14,7 +14,7 @@ const (
 	// Estimates of how fast a snapshot is written, and how fast another node receives and loads it, in bytes per second.
 	writeRate   = 100 << 20
 	installRate = 25 << 20
-	// The Machine is quiet if it has spent less than busyStep on entries during the last quietAfter, and NoteBusy was not called.
+	// The Machine is quiet if, during the last quietAfter, it has spent less than busyStep on entries and NoteBusy has not been called.
 	busyStep   = 100 * time.Millisecond
 	quietAfter = 2 * time.Second
 	// quietInterval is the least time between two snapshots that are taken because the Machine is quiet. Each snapshot displaces an older
@@ -50,7 +50,8 @@ func timeAt(bytes, rate int64) time.Duration {
 	return time.Duration(float64(bytes) / float64(rate) * float64(time.Second))
 }
 
-// NoteBusy records that the Machine is busy with work other than applying entries. That postpones only the snapshot of a quiet Machine.
+// NoteBusy records that the Machine is busy with work other than applying entries. For the next quietAfter, no snapshot is taken
+// merely because the Machine is quiet. Other snapshots are not affected.
 func (s *Snapshotter) NoteBusy() { s.applyTimes.busyAt.Store(new(time.Now())) }
 
 // isQuietAfterWork reports whether a snapshot would shorten a restart, and would hardly delay anybody. A busy node waits until replayLimit
