@@ -47,7 +47,7 @@ func (p *keyProbe) invoke(spec *command.Spec) [][]byte {
 		}
 	})
 	one := func(of ...string) []byte { return []byte(of[p.rnd.IntN(len(of))]) }
-	return spec.Random(p.rnd.IntN, func(a *usage.Argument) []byte {
+	return machinetest.RandomCall(p.rnd.IntN, spec, func(a *usage.Argument) []byte {
 		if b := machinetest.ModuleArgument(p.rnd.IntN, spec, a); b != nil {
 			return b
 		}
@@ -97,8 +97,12 @@ func (p *keyProbe) rearrange(spec *command.Spec, args [][]byte) [][]byte {
 	return slices.Concat(args[:names], slices.Concat(options...))
 }
 
-// create gives a key a value that the commands of a group can use. Its members, fields and groups have the given names.
-func (p *keyProbe) create(l *machinetest.Log, group, key string, names []string) {
+// create gives a key a value that a command can use. Its members, fields and groups have the given names.
+func (p *keyProbe) create(l *machinetest.Log, spec *command.Spec, group, key string, names []string) {
+	if examples := machinetest.ExamplesOf(spec); examples.Add != "" && group == spec.Group {
+		l.CreateExample(examples, key, 2)
+		return
+	}
 	do := func(words ...string) { l.Do(reply.Discard, words...) }
 	switch group {
 	case "string", "bitmap":
@@ -116,8 +120,6 @@ func (p *keyProbe) create(l *machinetest.Log, group, key string, names []string)
 			do("XGROUP", "CREATE", key, name, "0")
 		case "hyperloglog":
 			do("PFADD", key, key, name)
-		case "bloom":
-			do("BF.ADD", key, name)
 		case "hash":
 			do("HSET", key, name, "1")
 		case "set":
@@ -155,11 +157,11 @@ func (p *keyProbe) run(spec *command.Spec, args [][]byte) (worked bool) {
 		if !others[name] && p.rnd.IntN(10) == 0 {
 			continue
 		}
-		p.create(p.all, group, name, members)
+		p.create(p.all, spec, group, name, members)
 		if others[name] {
 			before[name] = p.all.Ask("DUMP", name)
 		} else {
-			p.create(p.declared, group, name, members)
+			p.create(p.declared, spec, group, name, members)
 		}
 	}
 	p.declared.Index = max(p.all.Index, p.declared.Index) // random choices depend on the index

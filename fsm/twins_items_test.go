@@ -47,7 +47,7 @@ func (w *twinItems) oneOf(all ...string) string { return all[w.rnd.IntN(len(all)
 func (w *twinItems) key(group string) string {
 	switch {
 	case group == "generic" || group == "server" || w.rnd.IntN(40) == 0:
-		group = w.oneOf("string", "hash", "list", "set", "zset", "stream", "json", "bloom")
+		group = w.oneOf("string", "hash", "list", "set", "zset", "stream", "json", machinetest.ModuleGroup(w.rnd.IntN))
 	case machinetest.IsZSetGroup(group):
 		group = "zset"
 	}
@@ -112,7 +112,7 @@ func (w *twinItems) command() (args [][]byte) {
 	}
 	for {
 		spec := w.specs[w.rnd.IntN(len(w.specs))]
-		args = spec.Random(w.rnd.IntN, func(a *usage.Argument) []byte { return w.argument(spec, a) })
+		args = machinetest.RandomCall(w.rnd.IntN, spec, func(a *usage.Argument) []byte { return w.argument(spec, a) })
 		if spec.Accepts(len(args)) {
 			return args
 		}

@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"bytes"
+	"iter"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -19,14 +20,15 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// dataTypes returns the data types that components declare.
-func dataTypes() (types []datatype.Type) {
-	for _, c := range components.All() {
-		if c.Type != nil {
-			types = append(types, *c.Type)
+// dataTypes yields the data types that components declare, with the names of their folders.
+func dataTypes() iter.Seq2[string, datatype.Type] {
+	return func(yield func(string, datatype.Type) bool) {
+		for _, c := range components.All() {
+			if c.Type != nil && !yield(c.Name, *c.Type) {
+				return
+			}
 		}
 	}
-	return types
 }
 
 // TestTypes is the suite that every type in dataTypes must pass. It runs the transcripts in the type's folder once for each property.
@@ -36,10 +38,10 @@ func TestTypes(t *testing.T) {
 		"two machines": machinetest.CheckTwoMachines, "snapshot": checkSnapshotBeside, "work": checkStopped,
 		"payloads": afterWrites(checkPayloads), "deletion": afterWrites(checkDeletion), "move": checkMove,
 	}
-	for _, typ := range dataTypes() {
-		t.Run(typ.Module.Category, func(t *testing.T) {
+	for folder, typ := range dataTypes() {
+		t.Run(folder, func(t *testing.T) {
 			t.Parallel()
-			files, _ := filepath.Glob(filepath.Join("internal", "types", typ.Module.Category, "testdata", "*.txt"))
+			files, _ := filepath.Glob(filepath.Join("internal", "types", folder, "testdata", "*.txt"))
 			t.Run("transcripts", func(t *testing.T) { checkCoverage(t, typ, files) })
 			if *machinetest.Rewrite {
 				return
@@ -184,17 +186,23 @@ func checkMove(l *machinetest.Log, out *reply.Recorder, words []string) {
 	l.Do(out, words...)
 }
 
-// TestTypesNeedTheirLevel: until all nodes have a type, it is not listed, and its category is unknown.
+// TestTypesNeedTheirLevel: until all nodes have a type, its module is not listed and its category is unknown, unless an older type has them.
 func TestTypesNeedTheirLevel(t *testing.T) {
 	t.Parallel()
-	for _, typ := range dataTypes() {
+	for folder, typ := range dataTypes() {
 		l := machinetest.NewLog(t)
 		for _, level := range []uint64{typ.Level - 1, typ.Level} {
+			var wantModule, wantCategory bool
+			for _, other := range dataTypes() {
+				wantModule = wantModule || (other.Level <= level && other.Module.Name == typ.Module.Name)
+				wantCategory = wantCategory || (other.Level <= level && other.Module.Category == typ.Module.Category)
+			}
 			l.Apply(nil, fsm.SetLevel(level))
 			_, err := acl.Notation{Table: l.Commands(), Level: level}.Words(acl.NewUser("u", 1, false),
 				[]string{"+@" + typ.Module.Category}, false)
-			if want := level == typ.Level; (err == nil) != want || slices.Contains(l.M.Modules(), typ.Module) != want {
-				t.Errorf("%s at level %d: the modules are %v, and its category gives the error %v", typ.Module.Name, level, l.M.Modules(), err)
+			listed := slices.ContainsFunc(l.M.Modules(), func(m command.Module) bool { return m.Name == typ.Module.Name })
+			if (err == nil) != wantCategory || listed != wantModule {
+				t.Errorf("%s at level %d: the modules are %v, and its category gives the error %v", folder, level, l.M.Modules(), err)
 			}
 		}
 	}

@@ -35,8 +35,8 @@ import (
 // Spec declares a command, a container of subcommands, or a subcommand.
 //
 // A container (CONFIG, OBJECT …) has Sub, but neither Usage nor Keys. It has a Handler only if it can be called
-// without a subcommand, as COMMAND can. Each subcommand is a complete Spec of its own; it inherits only the flag Own, CatModule, the
-// container's Level if that is higher, and Group and Spread.Scope if it does not set them.
+// without a subcommand, as COMMAND can. Each subcommand is a complete Spec of its own; it inherits only the flag Own, CatModule, Module,
+// the container's Level if that is higher, and Group and Spread.Scope if it does not set them.
 //
 // NewTable completes a Spec. After that it does not change, so goroutines may share it, and pointers to it may be
 // compared.
@@ -56,6 +56,9 @@ type Spec struct {
 
 	// Group is the group in COMMAND DOCS, such as "string", "sorted-set" or "generic".
 	Group string
+
+	// Module is the name of the Module that the command belongs to, or empty.
+	Module string
 
 	// Complexity is the cost in O notation, or empty if there is nothing to say.
 	Complexity string

@@ -64,6 +64,7 @@ func (s *Spec) complete(parent *Spec) error {
 	if parent != nil {
 		s.Group = cmp.Or(s.Group, parent.Group)
 		s.Categories |= parent.Categories & CatModule
+		s.Module = parent.Module
 		s.Spread.Scope = cmp.Or(s.Spread.Scope, parent.Spread.Scope)
 		s.Flags |= parent.Flags & Own
 		s.Level = max(s.Level, parent.Level)

@@ -28,6 +28,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/settings"
 	"github.com/redraftdb/redraft/fsm/internal/types/bloom"
+	"github.com/redraftdb/redraft/fsm/internal/types/cms"
+	"github.com/redraftdb/redraft/fsm/internal/types/cuckoo"
 	"github.com/redraftdb/redraft/fsm/internal/types/hash"
 	"github.com/redraftdb/redraft/fsm/internal/types/json"
 	"github.com/redraftdb/redraft/fsm/internal/types/keys"
@@ -36,6 +38,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/set"
 	"github.com/redraftdb/redraft/fsm/internal/types/streams"
 	"github.com/redraftdb/redraft/fsm/internal/types/strings"
+	"github.com/redraftdb/redraft/fsm/internal/types/suggestions"
+	"github.com/redraftdb/redraft/fsm/internal/types/tdigest"
+	"github.com/redraftdb/redraft/fsm/internal/types/timeseries"
+	"github.com/redraftdb/redraft/fsm/internal/types/topk"
+	"github.com/redraftdb/redraft/fsm/internal/types/vectorset"
 	"github.com/redraftdb/redraft/fsm/internal/types/zset"
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
@@ -54,8 +61,8 @@ func All() []machine.Component {
 		{Name: "set", Commands: set.Commands},
 		{Name: "zset", Commands: zset.Commands},
 		{Name: "streams", Commands: streams.Commands},
-		{Name: "bloom", Type: new(bloom.Type())},
-		{Name: "json", Type: new(json.Type())},
+		bloom.Component(),
+		json.Component(),
 		databases.Component(),
 		evictions.Component(),
 		users.Component(),
@@ -74,6 +81,13 @@ func All() []machine.Component {
 		tracking.Component(),
 		crossgroup.Component(),
 		tickets.Component(),
+		cuckoo.Component(),
+		cms.Component(),
+		topk.Component(),
+		tdigest.Component(),
+		timeseries.Component(),
+		vectorset.Component(),
+		suggestions.Component(),
 	}
 }
 

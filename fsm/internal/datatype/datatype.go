@@ -1,7 +1,7 @@
 // Package datatype is the extension point for data types: a type is one package, and one line in components.All.
 //
-// A type's package contains its module.Value, its commands and its test transcripts, and exports a function that returns a Type. Snapshots,
-// DUMP and RESTORE, COPY, expiry, eviction, moves of slots, ACL CAT, MODULE LIST and the tests in fsm/types_test.go are all derived from
+// A type's package contains its module.Value, its commands and its test transcripts, and exports a machine.Component with a Type.
+// Snapshots, DUMP and RESTORE, COPY, expiry, eviction, moves of slots, ACL CAT, MODULE LIST and the tests in fsm/types_test.go are all derived from
 // that Type.
 package datatype
 
@@ -14,18 +14,20 @@ import (
 
 // A Type declares a data type.
 type Type struct {
-	Module   command.Module // what clients see in MODULE LIST and ACL CAT. Its Category also names the type's folder
+	Module   command.Module // what clients see in MODULE LIST and ACL CAT. Several types may have the same module, or the same category
 	Level    uint64         // the feature level that introduces the commands, the category and the values
 	Codec    module.Codec   // zero if the type has no keys of its own
 	Commands func() []*command.Spec
+	Examples Examples
 }
 
-// Specs returns the commands, with the category, group and level that follow from the type.
+// Specs returns the commands, with the category, group, module and level that follow from the type.
 func (t Type) Specs() []*command.Spec {
 	specs := t.Commands()
 	for _, s := range specs {
 		s.Categories |= command.CatModule
 		s.Group = t.Module.Category
+		s.Module = t.Module.Name
 		s.Level = max(s.Level, t.Level)
 	}
 	return specs

@@ -125,10 +125,13 @@ func (c *Catalog) typesAt(level uint64) iter.Seq[*datatype.Type] {
 // Codecs returns the codecs of the module types that a cluster can store at a feature level.
 func (c *Catalog) Codecs(level uint64) module.Codecs { return c.codecs[min(level, call.NewestLevel)] }
 
-// Modules returns the modules that clients are told about at a feature level.
+// Modules returns the modules that clients are told about at a feature level. A module with several types is listed once, with the
+// category of the first.
 func (c *Catalog) Modules(level uint64) (modules []command.Module) {
 	for t := range c.typesAt(level) {
-		modules = append(modules, t.Module)
+		if !slices.ContainsFunc(modules, func(m command.Module) bool { return m.Name == t.Module.Name }) {
+			modules = append(modules, t.Module)
+		}
 	}
 	return modules
 }

@@ -56,7 +56,7 @@ func LongStream(l *Log, rnd *rand.Rand, key string, n int) {
 	}
 }
 
-// DocumentOf returns a JSON document with a list of n objects. It is shaped to match the JSON paths that ModuleArgument returns.
+// DocumentOf returns a JSON document with a list of n objects. It is shaped to match the JSON paths among the examples of package json.
 func DocumentOf(n int) string {
 	return `{"list":[` + strings.Repeat(`{"n":2,"on":true,"text":"two"},`, n) + `1]}`
 }

@@ -223,7 +223,7 @@ func BeginLargeMove(t *testing.T) *Move {
 // CommandOnLarge returns a random invocation that is likely to change LargeKeys, and the keys that it names.
 func CommandOnLarge(rnd *rand.Rand, spec *command.Spec) (args [][]byte, keys []string) {
 	group := strings.NewReplacer("geo", "sorted-set", "bitmap", "string").Replace(spec.Group)
-	args = spec.Random(rnd.IntN, func(a *usage.Argument) []byte {
+	args = RandomCall(rnd.IntN, spec, func(a *usage.Argument) []byte {
 		switch {
 		case a.Type == usage.Key:
 			key := fmt.Sprintf("{x}%s:%d", group, rnd.IntN(2))

@@ -134,7 +134,7 @@ func RandomCommand(rnd *rand.Rand, specs []*command.Spec) [][]byte {
 		return [][][]byte{{[]byte("swapdb"), []byte("0"), []byte("1")}, {[]byte("flushdb")}}[rnd.IntN(2)]
 	}
 	spec := specs[rnd.IntN(len(specs))]
-	return spec.Random(rnd.IntN, func(a *usage.Argument) []byte {
+	return RandomCall(rnd.IntN, spec, func(a *usage.Argument) []byte {
 		if spec.Group == "stream" && rnd.IntN(20) != 0 {
 			if arg := StreamArgument(rnd, spec, a); arg != nil {
 				return arg
@@ -162,7 +162,7 @@ func RandomArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byt
 			return word("zset:%d", 60)
 		}
 		if spec.Group == "generic" || rnd.IntN(20) == 0 {
-			return word([]string{"string:%d", "hash:%d", "list:%d", "set:%d", "zset:%d", "json:%d", "bloom:%d"}[rnd.IntN(7)], 60)
+			return word([]string{"string", "hash", "list", "set", "zset", ModuleGroup(rnd.IntN), ModuleGroup(rnd.IntN)}[rnd.IntN(7)]+":%d", 60)
 		}
 		return word(spec.Group+":%d", 60)
 	case usage.UnixTime, usage.Integer:
@@ -586,26 +586,6 @@ func RandomLexBound(rnd *rand.Rand) []byte {
 		return []byte("+")
 	}
 	return append([]byte{"[("[rnd.IntN(2)]}, RandomMember(rnd)...)
-}
-
-// ModuleArgument returns a suitable argument for a command of a module's data type, or nil if any will do.
-func ModuleArgument(pick func(n int) int, spec *command.Spec, a *usage.Argument) []byte {
-	choices := map[string][]string{
-		"json path": {"$", "$", "$..*", "$..n", "$.list", ".list", "$.list[*]", "$.list[0].n", "$.list[0].on",
-			"$.list[1].text", "$.list[?(@.n>1)].text"},
-		"json value":       {"1", "2.5", `"text"`, "null", "[]", `{"list":[{"n":1,"on":true},{"n":2,"text":"two"}]}`},
-		"json format":      {"STRING"},
-		"bloom error_rate": {"0.01", "0.5"},
-		"bloom error":      {"0.01", "0.5"},
-		"bloom iterator":   {"0", "2"},
-		"bloom data":       {"x"},
-		"bloom capacity":   {"1", "1000"},
-		"bloom expansion":  {"1", "2"},
-	}[spec.Group+" "+strings.ReplaceAll(a.Name, "-", "_")]
-	if choices == nil {
-		return nil
-	}
-	return []byte(choices[pick(len(choices))])
 }
 
 // RandomUserItem returns an item that changes users or the parameters that affect them. Some of the items contain errors.

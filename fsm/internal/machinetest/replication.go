@@ -115,7 +115,7 @@ func ReplicatedCommand(rnd *rand.Rand, specs []*command.Spec) [][]byte {
 		return RandomCommand(rnd, specs)
 	}
 	spec := specs[rnd.IntN(len(specs))]
-	return spec.Random(rnd.IntN, func(a *usage.Argument) []byte {
+	return RandomCall(rnd.IntN, spec, func(a *usage.Argument) []byte {
 		if spec.Group == "stream" {
 			if arg := StreamArgument(rnd, spec, a); arg != nil {
 				return arg

@@ -216,11 +216,12 @@ func (w *Workload) streamArgument(spec *command.Spec, a *usage.Argument, oneOf f
 
 // Invoke returns a random command. Sometimes its last argument is repeated many times.
 func (w *Workload) Invoke(rnd *rand.Rand, spec *command.Spec) [][]byte {
-	if args := w.moduleCall(rnd.IntN, spec); args != nil {
+	value := func(a *usage.Argument) []byte { return w.argument(rnd, spec, a) }
+	if args := exampleCall(rnd.IntN, spec, value); args != nil {
 		return args
 	}
 	const repeats = 20
-	args := spec.Random(rnd.IntN, func(a *usage.Argument) []byte { return w.argument(rnd, spec, a) })
+	args := spec.Random(rnd.IntN, value)
 	if rnd.IntN(3) == 0 && spec.Accepts(len(args)+repeats) {
 		args = append(args, slices.Repeat(args[len(args)-1:], repeats)...)
 	}
@@ -238,34 +239,20 @@ func MeasuredCommands(table *command.Table) (list []*command.Spec) {
 	return list
 }
 
-// modules creates a large JSON document and a Bloom filter in the current database, and a search index in database 0.
+// modules creates a large value of each module type in the current database, and a search index in database 0.
 func (w *Workload) modules() {
 	w.Do(reply.Discard, "JSON.SET", "json", "$", DocumentOf(w.size/4))
 	w.Keys["json"] = []string{"json"}
-	w.each("bloom", "bloom", func(i int) []string { return []string{"BF.MADD", fmt.Sprint(i)} })
+	for _, t := range KeyedTypes() {
+		if group := t.Module.Category; t.Examples.Add != "" {
+			w.CreateExample(t.Examples, group, w.size)
+			w.Keys[group] = []string{group}
+		}
+	}
 	l, db := w.Log, w.DB
 	w.DB = 0
 	l.Says("OK", "FT.CREATE i PREFIX 1 doc: SCHEMA n NUMERIC text TEXT n AS tag TAG v VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2")
 	l.Says("OK", "FT.ALIASADD alias i")
 	l.FillHashes(w.size / 10)
 	w.DB = db
-}
-
-// moduleCall returns a call of a command whose arguments must fit together, or nil for any other command.
-func (w *Workload) moduleCall(pick func(n int) int, spec *command.Spec) [][]byte {
-	queries := []string{"i *", "i many SORTBY n LIMIT 0 1000", "i word1*|%wurd12%", "i -word5", "i @tag:{*12*}"}
-	lines := map[string][]string{
-		"ft.search": queries, "ft.explain": queries, "ft.explaincli": queries, "ft.info": {"i"}, "ft.tagvals": {"i tag"},
-		"ft.aggregate": {"i * LOAD *", "i * GROUPBY 1 @text REDUCE AVG 1 @n AS a SORTBY 1 @a"},
-		"ft.hybrid":    {"i SEARCH many VSIM @v $v PARAMS 2 v x"},
-		"ft.create":    {"new SCHEMA text TEXT"}, "ft.alter": {"i SCHEMA ADD text AS more TEXT"}, "ft.dropindex": {"i DD"},
-		"ft.aliasadd": {"other i"}, "ft.aliasupdate": {"alias i"}, "ft.aliasdel": {"alias"}, "ft.aliaslist": {"i"},
-		"ft.spellcheck": {"i wurd12 DISTANCE 2"}, "ft.profile": {"i SEARCH QUERY many"}, "ft.mget": {"i doc:1 doc:2"},
-		"ft.del": {"i doc:3"}, "bf.reserve": {"destination 0.01 10000000"},
-	}[spec.Name]
-	if lines == nil {
-		return nil
-	}
-	_, args := w.Log.Parse(strings.Fields(spec.Name + " " + lines[pick(len(lines))]))
-	return args
 }

@@ -162,8 +162,9 @@ func parseFilter(args [][]byte, modules []command.Module) (specFilter, error) {
 	}
 	switch strings.ToLower(string(args[1])) {
 	case "module":
-		i := slices.IndexFunc(modules, func(m command.Module) bool { return m.Name == string(args[2]) })
-		return func(spec *command.Spec) bool { return i >= 0 && spec.Group == modules[i].Category }, nil
+		module := string(args[2])
+		listed := slices.ContainsFunc(modules, func(m command.Module) bool { return m.Name == module })
+		return func(spec *command.Spec) bool { return listed && spec.Module == module }, nil
 	case "aclcat":
 		category := string(args[2])
 		return func(spec *command.Spec) bool { return spec.InCategory(category) }, nil

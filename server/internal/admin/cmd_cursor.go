@@ -11,7 +11,8 @@ import (
 // CursorCommands declares FT.CURSOR. The state machine declares the other search commands.
 func CursorCommands() []*command.Spec {
 	const flags = command.ReadOnly | command.NoScript
-	return []*command.Spec{{Name: "ft.cursor", Group: "search", Categories: command.CatModule, Since: "8.0.0", Level: fsm.LevelModules,
+	return []*command.Spec{{Name: "ft.cursor", Group: "search", Module: "search", Categories: command.CatModule,
+		Since: "8.0.0", Level: fsm.LevelModules,
 		Summary: "A container for commands about the cursors of FT.AGGREGATE", Complexity: "Depends on subcommand.", Sub: []*command.Spec{
 			{Name: "read", Usage: "index:string cursor [COUNT count]", Since: "8.0.0", Summary: "Return the next rows of a cursor",
 				Complexity: "O(N) for N rows", Flags: flags, Tips: []string{"request_policy:special"}, Handler: session.Handler(cursorRead),

@@ -2,27 +2,39 @@ package policy
 
 // typeImports is allowedImports for the data types that Redis has as modules, and for their seam.
 func typeImports() map[string][]string {
-	const json, search = "fsm/internal/types/json", "fsm/internal/types/search"
+	const types = "fsm/internal/types/"
+	const json, search = types + "json", types + "search"
 	values := func(more ...string) []string { // these know neither keys nor commands
-		return append(more, "fsm/internal/module", "fsm/elementary", "fsm/value", "fsm/value/*", "fsm/wire", "snapshot")
+		return append(more, "fsm/internal/module", "fsm/internal/paged", "fsm/elementary", "fsm/value", "fsm/value/*", "fsm/wire", "snapshot")
 	}
 	commands := func(more ...string) []string {
 		return values(append(more, "fsm/internal/call", "fsm/internal/datatype", "fsm/command", "fsm/keyspace", "fsm/reply")...)
 	}
+	// A type's package may also use the packages below it.
+	dataType := func(name string, more ...string) []string {
+		return componentImports(commands(append(more, types+name+"/*")...)...)
+	}
 	return map[string][]string{
+		"fsm/internal/paged":    {"fsm/value"},
 		"fsm/internal/module":   {"fsm/value", "snapshot"},
 		"fsm/internal/datatype": commands(),
 
-		"fsm/internal/types/bloom": commands("fsm/internal/murmur"),
+		types + "bloom":       dataType("bloom", "fsm/internal/murmur"),
+		types + "cuckoo":      dataType("cuckoo", "fsm/internal/murmur"),
+		types + "cms":         dataType("cms", "fsm/internal/murmur"),
+		types + "topk":        dataType("topk", "fsm/internal/murmur"),
+		types + "tdigest":     dataType("tdigest"),
+		types + "timeseries":  dataType("timeseries"),
+		types + "vectorset":   dataType("vectorset", search+"/vector", search+"/vector/kernel"),
+		types + "suggestions": dataType("suggestions", search+"/text"),
 
-		json:               commands(json + "/*"),
+		json:               dataType("json"),
 		json + "/document": values(),
 		json + "/jsonpath": values(json + "/document"),
 
 		search + "/foreign": values(search+"/schema", "fsm/command"),
 
-		search + "/paged":         nil,
-		search + "/vector":        values(search+"/paged", search+"/vector/kernel"),
+		search + "/vector":        values(search + "/vector/kernel"),
 		search + "/vector/kernel": nil,
 
 		search + "/quota":   nil,

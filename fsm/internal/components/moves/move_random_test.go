@@ -23,7 +23,7 @@ import (
 
 // taggedCommand returns a random invocation. tag returns the hash tag of each key.
 func taggedCommand(rnd *rand.Rand, spec *command.Spec, tag func() string) [][]byte {
-	return spec.Random(rnd.IntN, func(a *usage.Argument) []byte {
+	return machinetest.RandomCall(rnd.IntN, spec, func(a *usage.Argument) []byte {
 		var arg []byte
 		if spec.Group == "stream" {
 			arg = machinetest.StreamArgument(rnd, spec, a)

@@ -18,15 +18,25 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
 )
 
-// Type returns the declaration of the type.
-func Type() datatype.Type {
-	return datatype.Type{
-		Module:   command.Module{Name: "bf", Version: 80600, Category: "bloom"},
-		Level:    call.LevelModules,
-		Codec:    codec(),
-		Commands: func() []*command.Spec { return append(writeCommands(), readCommands()...) },
+// Component returns the declaration of the type.
+func Component() machine.Component {
+	return machine.Component{
+		Name: "bloom",
+		Type: &datatype.Type{
+			Module:   command.Module{Name: "bf", Version: 80600, Category: "bloom"},
+			Level:    call.LevelModules,
+			Codec:    codec(),
+			Commands: func() []*command.Spec { return append(writeCommands(), readCommands()...) },
+			Examples: datatype.Examples{
+				Add: "BF.ADD KEY #",
+				Arguments: map[string][]string{"error_rate": {"0.01", "0.5"}, "error": {"0.01", "0.5"}, "iterator": {"0", "2"}, "data": {"x"},
+					"capacity": {"1", "1000"}, "expansion": {"1", "2"}},
+				Calls: map[string][]string{"bf.reserve": {"destination 0.01 10000000"}},
+			},
+		},
 	}
 }
 

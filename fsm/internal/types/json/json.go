@@ -14,19 +14,29 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// Type returns the declaration of the type.
-func Type() datatype.Type {
-	return datatype.Type{
-		Module: command.Module{Name: "ReJSON", Version: 80600, Category: "json"},
-		Level:  call.LevelModules,
-		Codec:  document.Codec(),
-		Commands: func() []*command.Spec {
-			return slices.Concat(getCommands(), setCommands(), deleteCommands(), scalarCommands(), arrayCommands(), inspectCommands())
+// Component returns the declaration of the type.
+func Component() machine.Component {
+	return machine.Component{
+		Name: "json",
+		Type: &datatype.Type{
+			Module: command.Module{Name: "ReJSON", Version: 80600, Category: "json"},
+			Level:  call.LevelModules,
+			Codec:  document.Codec(),
+			Commands: func() []*command.Spec {
+				return slices.Concat(getCommands(), setCommands(), deleteCommands(), scalarCommands(), arrayCommands(), inspectCommands())
+			},
+			Examples: datatype.Examples{Arguments: map[string][]string{
+				"path": {"$", "$", "$..*", "$..n", "$.list", ".list", "$.list[*]", "$.list[0].n", "$.list[0].on",
+					"$.list[1].text", "$.list[?(@.n>1)].text"},
+				"value":  {"1", "2.5", `"text"`, "null", "[]", `{"list":[{"n":1,"on":true},{"n":2,"text":"two"}]}`},
+				"format": {"STRING"},
+			}},
 		},
 	}
 }

@@ -33,6 +33,7 @@ func Component() machine.Component {
 			Commands: func() []*command.Spec {
 				return slices.Concat(replicated(defineCommands()), replicated(aliasCommands()), queryCommands(), deleteCommands())
 			},
+			Examples: examples(),
 		},
 		Commands: indexCommands,
 		Section: state.Section{

@@ -3,7 +3,7 @@
 // An index is part of the replicated state. The entry that changes a key also updates the indexes, so a search is a read like any other.
 // The main packages below this one are, from the bottom up:
 //
-//	paged, text, vector   copy-on-write arrays; words and stems; nearest neighbors
+//	text, vector          words and stems; nearest neighbors
 //	expr, schema, query   the languages of APPLY, FT.CREATE and queries
 //	index                 one index: tracks changes to keys, and finds the documents that match a query
 //	pipeline, highlight   the stages of aggregations; highlighting and summarizing of text fields

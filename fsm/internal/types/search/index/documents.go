@@ -4,7 +4,7 @@ import (
 	"github.com/RoaringBitmap/roaring/v2"
 	"github.com/tidwall/btree"
 
-	"github.com/redraftdb/redraft/fsm/internal/types/search/paged"
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )

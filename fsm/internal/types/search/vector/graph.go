@@ -6,7 +6,7 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"github.com/redraftdb/redraft/fsm/internal/types/search/paged"
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 )
 
 // A graph is a hierarchical navigable small world (HNSW). Layer 0 has all nodes, and each further layer has about one in m of the

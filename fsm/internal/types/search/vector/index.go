@@ -14,7 +14,7 @@ package vector
 import (
 	"slices"
 
-	"github.com/redraftdb/redraft/fsm/internal/types/search/paged"
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 )
 
 // MaxPerDocument is the maximum number of vectors that a caller should pass to Set. The limit is needed because Set cannot be interrupted,
