@@ -8,7 +8,7 @@
 // The package also serves as the example of a data type (package datatype):
 //
 //   - bloom.go declares the type and its commands.
-//   - filter.go, layer.go and bitmap.go implement the value. They know nothing of keys and replies.
+//   - filter.go and layer.go implement the value. They know nothing of keys and replies.
 //   - rdb.go, chunks.go and pieces.go implement its formats.
 //   - cmd_*.go are the handlers, and errors.go has their errors.
 //   - testdata has the transcripts.

@@ -1,6 +1,10 @@
 package bloom
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/redraftdb/redraft/fsm/internal/paged"
+)
 
 // BF.SCANDUMP returns a filter as a header, and then its bitmaps in chunks. No chunk spans two bitmaps. An iterator is a position in the
 // concatenated bitmaps, counted from 1. Each chunk comes with the iterator that points just past its end.
@@ -30,7 +34,7 @@ func (f *filter) header() []byte {
 		filterHeader{sum(f.layers).items, uint32(len(f.layers)), uint32(f.options), uint32(f.expansion)})
 	for _, l := range f.layers {
 		b, _ = binary.Append(b, binary.LittleEndian,
-			layerHeader{l.bitmap.size, l.bits, l.items, l.errorRate, l.bitsPerItem, uint32(l.hashes), l.capacity, uint8(l.power)})
+			layerHeader{l.bitmap.Len(), l.bits, l.items, l.errorRate, l.bitsPerItem, uint32(l.hashes), l.capacity, uint8(l.power)})
 	}
 	return b
 }
@@ -51,24 +55,24 @@ func parseHeader(b []byte) (f *filter, ok bool) {
 			return nil, false
 		}
 		f.layers = append(f.layers, layer{capacity: h.Capacity, items: h.Items, errorRate: h.ErrorRate, bitsPerItem: h.BitsPerItem,
-			hashes: uint64(h.Hashes), bits: h.Bits, power: uint64(h.Power), bitmap: bitmap{size: h.Bytes}})
+			hashes: uint64(h.Hashes), bits: h.Bits, power: uint64(h.Power), bitmap: paged.NewBytes(h.Bytes)})
 		b = b[n:]
 	}
 	return f, len(b) == 0 && f.valid() && sum(f.layers).items == head.Items
 }
 
 // seek returns the bitmap and the offset that an iterator points to. b is nil if the iterator is out of range.
-func (f *filter) seek(iterator int64) (b *bitmap, offset uint64) {
+func (f *filter) seek(iterator int64) (b *paged.Bytes, offset uint64) {
 	if iterator < firstIterator {
 		return nil, 0
 	}
 	offset = uint64(iterator - firstIterator)
 	for i := range f.layers {
 		b = &f.layers[i].bitmap
-		if offset < b.size {
+		if offset < b.Len() {
 			return b, offset
 		}
-		offset -= b.size
+		offset -= b.Len()
 	}
 	return nil, 0
 }

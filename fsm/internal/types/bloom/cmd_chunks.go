@@ -23,13 +23,10 @@ func scandumpCommand(ctx *call.Context) {
 		next = firstIterator
 		chunk = f.header()
 	} else if b, offset := f.seek(iterator); b != nil {
-		size := min(maxChunk, b.size-offset)
+		size := min(maxChunk, b.Len()-offset)
 		ctx.SpendGrowth(0, int(size))
 		next = iterator + int64(size)
-		chunk = make([]byte, 0, size)
-		for piece := range b.pieces(offset, offset+size) {
-			chunk = append(chunk, piece...)
-		}
+		chunk = b.Append(nil, offset, offset+size)
 	}
 	ctx.Out.Array(2)
 	ctx.Out.Int(next)
@@ -74,10 +71,10 @@ func loadChunk(ctx *call.Context, f *filter, end int64, chunk []byte) {
 	switch {
 	case b == nil:
 		ctx.Out.Error(errChunkOffset)
-	case uint64(len(chunk)) > b.size-offset:
+	case uint64(len(chunk)) > b.Len()-offset:
 		ctx.Out.Error(errChunkSize)
 	default:
-		b.write(ctx.DB.Memory(), offset, chunk)
+		b.Write(ctx.DB.Memory(), offset, chunk)
 		ctx.Touched(ctx.Args[1])
 		ctx.Out.Status("OK")
 	}

@@ -130,6 +130,6 @@ func debugCommand(ctx *call.Context) {
 	ctx.Out.Text(fmt.Sprint("size:", sum(f.layers).items))
 	for _, l := range f.layers {
 		ctx.Out.Text(fmt.Sprintf("bytes:%d bits:%d hashes:%d hashwidth:%d capacity:%d size:%d ratio:%.6g",
-			l.bitmap.size, l.bits, l.hashes, width, l.capacity, l.items, l.errorRate))
+			l.bitmap.Len(), l.bits, l.hashes, width, l.capacity, l.items, l.errorRate))
 	}
 }

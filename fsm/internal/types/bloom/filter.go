@@ -79,7 +79,7 @@ func sum(layers []layer) (t totals) {
 		t.capacity += int64(l.capacity)
 		t.items += int64(l.items)
 		t.hashes += int64(l.hashes)
-		t.bytes += layerBytes + int64(l.bitmap.size)
+		t.bytes += layerBytes + int64(l.bitmap.Len())
 	}
 	return t
 }
@@ -121,7 +121,7 @@ func (f *filter) plan(items [][]byte) (planned []layer) {
 	size := f.Bytes()
 	for room < missing && len(f.layers)+len(planned) < maxLayers && f.expansion <= maxItems/last.capacity {
 		next, ok := newLayer(last.capacity*f.expansion, last.errorRate/2, f.options)
-		size += layerBytes + int64(next.bitmap.size)
+		size += layerBytes + int64(next.bitmap.Len())
 		if !ok || size > maxBytes {
 			break
 		}
@@ -180,7 +180,7 @@ func (f *filter) Fork(*value.Memory) value.Large { return f.clone() }
 func (f *filter) CopyTo(to *value.Memory, _ value.Cells) value.Large {
 	c := f.clone()
 	for i := range c.layers {
-		c.layers[i].bitmap = f.layers[i].bitmap.copyTo(to)
+		c.layers[i].bitmap = f.layers[i].bitmap.CopyTo(to)
 	}
 	return c
 }

@@ -3,10 +3,10 @@ package bloom
 import (
 	"bytes"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
 )
@@ -81,48 +81,13 @@ func TestAddCopiesFewPages(t *testing.T) {
 	fork := seen.Fork(m).(*filter)
 	fork.addAll(m, numbered(-1, 0))
 	var copied uint64
-	for i, p := range fork.last().bitmap.pages {
-		if &p.bytes[0] != &seen.last().bitmap.pages[i].bytes[0] {
+	for i := range (fork.last().bitmap.Len() + paged.PageSize - 1) / paged.PageSize {
+		if &fork.last().bitmap.Page(i)[0] != &seen.last().bitmap.Page(i)[0] {
 			copied++
 		}
 	}
 	if copied == 0 || copied > fork.last().hashes {
 		t.Errorf("%d pages were copied", copied)
-	}
-}
-
-// TestBitmap compares a bitmap, its copies and its views with slices.
-func TestBitmap(t *testing.T) {
-	const size = 9*pageSize + 24
-	type pair struct {
-		bitmap
-		model []byte
-	}
-	r, m := rand.New(rand.NewPCG(1, 2)), newMemory()
-	now := pair{bitmap{size: size}, make([]byte, size)}
-	var earlier []pair
-	for range 200 {
-		at := r.Uint64N(size)
-		switch r.IntN(4) {
-		case 0:
-			m.Pin()
-			earlier = append(earlier, pair{now.bitmap, bytes.Clone(now.model)})
-		case 1:
-			earlier = append(earlier, pair{now.copyTo(m), bytes.Clone(now.model)})
-		case 2:
-			now.set(m, 8*at+at%8)
-			now.model[at] |= 1 << (at % 8)
-		default:
-			data := bytes.Repeat([]byte{byte(at)}, int(min(size-at, r.Uint64N(2*pageSize))))
-			now.write(m, at, data)
-			copy(now.model[at:], data)
-		}
-	}
-	for i, p := range append(earlier, now) {
-		cut := r.Uint64N(size)
-		if pieces := slices.AppendSeq(slices.Collect(p.pieces(0, cut)), p.pieces(cut, size)); !bytes.Equal(slices.Concat(pieces...), p.model) {
-			t.Fatalf("bitmap %d differs from its model", i)
-		}
 	}
 }
 

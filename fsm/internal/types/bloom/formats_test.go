@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -80,11 +81,11 @@ func TestForgedFiltersAreRefused(t *testing.T) {
 		"no error rate":  func(_ *filter, l *layer) { l.errorRate = math.NaN() },
 		"no hashes":      func(_ *filter, l *layer) { l.hashes, l.bitsPerItem = 0, 0 },
 		"many hashes":    func(_ *filter, l *layer) { l.hashes, l.bitsPerItem = 693147181, 1e9 },
-		"no bits":        func(_ *filter, l *layer) { l.bits, l.bitmap.size = 0, 0 },
+		"no bits":        func(_ *filter, l *layer) { l.bits, l.bitmap = 0, paged.Bytes{} },
 		"bits outside":   func(_ *filter, l *layer) { l.bits++ },
 		"power outside":  func(_ *filter, l *layer) { l.power = 64 },
-		"huge":           func(_ *filter, l *layer) { l.bits, l.bitmap.size = 8<<40, 1<<40 },
-		"overflow":       func(_ *filter, l *layer) { l.bitmap.size += 1 << 61 },
+		"huge":           func(_ *filter, l *layer) { l.bits, l.bitmap = 8<<40, paged.NewBytes(1<<40) },
+		"overflow":       func(_ *filter, l *layer) { l.bitmap = paged.NewBytes(l.bitmap.Len() + 1<<61) },
 	} {
 		f := filled(newMemory(), 10, 0)
 		forge(f, f.last())

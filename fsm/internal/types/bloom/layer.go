@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/redraftdb/redraft/fsm/elementary"
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
@@ -21,7 +22,7 @@ type layer struct {
 	hashes          uint64 // how many bits an item sets
 	bits            uint64 // number of bits in use
 	power           uint64 // unless it is 0, only 2^power bits are in use; early versions of RedisBloom made such layers
-	bitmap          bitmap
+	bitmap          paged.Bytes
 }
 
 // newLayer returns an empty layer, which takes no memory yet. ok is false if it would exceed a limit.
@@ -40,7 +41,7 @@ func newLayer(capacity uint64, errorRate float64, o options) (l layer, ok bool) 
 	}
 	l.hashes = uint64(math.Ceil(ln2 * l.bitsPerItem))
 	l.bits = (bits + 63) &^ 63 // round up to a multiple of 64
-	l.bitmap.size = l.bits / 8
+	l.bitmap = paged.NewBytes(l.bits / 8)
 	return l, l.valid()
 }
 
@@ -49,7 +50,7 @@ func (l *layer) valid() bool {
 	return 0 < l.capacity && l.capacity <= maxItems && l.items <= maxItems &&
 		0 < l.errorRate && l.errorRate < 1 &&
 		0 < l.hashes && l.hashes <= maxHashes && float64(l.hashes) == math.Ceil(ln2*l.bitsPerItem) &&
-		l.bitmap.size <= maxBytes && l.bits <= 8*l.bitmap.size && 8*l.bitmap.size < l.bits+64 &&
+		l.bitmap.Len() <= maxBytes && l.bits <= 8*l.bitmap.Len() && 8*l.bitmap.Len() < l.bits+64 &&
 		l.bits>>l.power > 0
 }
 
@@ -70,7 +71,7 @@ func (l *layer) position(h hash, i uint64) uint64 {
 
 func (l *layer) has(h hash) bool {
 	for i := range l.hashes {
-		if !l.bitmap.has(l.position(h, i)) {
+		if !l.bitmap.Bit(l.position(h, i)) {
 			return false
 		}
 	}
@@ -79,7 +80,7 @@ func (l *layer) has(h hash) bool {
 
 func (l *layer) add(m *value.Memory, h hash) {
 	for i := range l.hashes {
-		l.bitmap.set(m, l.position(h, i))
+		l.bitmap.SetBit(m, l.position(h, i))
 	}
 	l.items++
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
@@ -27,14 +28,14 @@ func (c *cutter) Next(dst []byte, room int64) (_ []byte, work int64, more bool) 
 		return append(dst, f.header()...), f.workOfHeader(), true
 	}
 	for b, offset := f.seek(c.iterator); b != nil; b, offset = f.seek(c.iterator) {
-		size := min(b.size-offset, pageSize-offset%pageSize)
-		if p := b.page(offset / pageSize); p != nil {
+		size := min(b.Len()-offset, paged.PageSize-offset%paged.PageSize)
+		if p := b.Page(offset / paged.PageSize); p != nil {
 			left := room - work - int64(len(dst)-start)
 			if left <= 0 && len(dst) > start {
 				return dst, work, true
 			}
 			size = min(size, uint64(max(1, left)))
-			dst = wire.AppendBytes(binary.AppendUvarint(dst, uint64(c.iterator)), p[offset%pageSize:][:size])
+			dst = wire.AppendBytes(binary.AppendUvarint(dst, uint64(c.iterator)), p[offset%paged.PageSize:][:size])
 			work += f.workOfChunk()
 		}
 		c.iterator += int64(size)
@@ -43,10 +44,12 @@ func (c *cutter) Next(dst []byte, room int64) (_ []byte, work int64, more bool) 
 }
 
 // workOfHeader is the work of making the layers and their lists of pages.
-func (f *filter) workOfHeader() int64 { return call.WorkStore*int64(f.Len()) + f.Bytes()/pageSize }
+func (f *filter) workOfHeader() int64 {
+	return call.WorkStore*int64(f.Len()) + f.Bytes()/paged.PageSize
+}
 
 // workOfChunk is the work of finding a page, and of making it.
-func (f *filter) workOfChunk() int64 { return int64(f.Len()) + pageSize/call.BytesPerUnit }
+func (f *filter) workOfChunk() int64 { return int64(f.Len()) + paged.PageSize/call.BytesPerUnit }
 
 func addPiece(v module.Value, piece []byte, m *value.Memory, work module.Meter) (_ module.Value, ok bool) {
 	if v == nil {
@@ -62,10 +65,10 @@ func addPiece(v module.Value, piece []byte, m *value.Memory, work module.Meter) 
 		work.Spend(f.workOfChunk())
 		b, offset := f.seek(int64(r.Uvarint()))
 		chunk := r.Bytes()
-		if r.Failed() || b == nil || uint64(len(chunk)) > min(b.size-offset, pageSize) {
+		if r.Failed() || b == nil || uint64(len(chunk)) > min(b.Len()-offset, paged.PageSize) {
 			return nil, false
 		}
-		b.write(m, offset, chunk)
+		b.Write(m, offset, chunk)
 	}
 	return f, true
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 )
 
 func TestPieces(t *testing.T) {
@@ -35,7 +36,7 @@ func TestPieces(t *testing.T) {
 func TestBytesOfPieces(t *testing.T) {
 	m := newMemory()
 	f := filled(m, 100_000, 0)
-	f.last().bitmap.write(m, pageSize, []byte("abc"))
+	f.last().bitmap.Write(m, paged.PageSize, []byte("abc"))
 	pieces := f.Cut()
 	for _, want := range []string{string(f.header()), "\x81\x40\x02ab", "\x83\x40\x02c\x00"} {
 		if got, _, _ := pieces.Next(nil, 2); string(got) != want {

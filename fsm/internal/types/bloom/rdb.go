@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -37,7 +38,7 @@ func (f *filter) Save(w *snapshot.ModuleWriter) {
 		w.Double(l.bitsPerItem)
 		w.Unsigned(l.bits)
 		w.Unsigned(l.power)
-		w.StringPieces(int(l.bitmap.size), l.bitmap.pieces(0, l.bitmap.size))
+		w.StringPieces(int(l.bitmap.Len()), l.bitmap.Pieces(0, l.bitmap.Len()))
 		w.Unsigned(l.items)
 	}
 }
@@ -74,11 +75,11 @@ func loadLayer(r *snapshot.ModuleReader, m *value.Memory) layer {
 		l.bits = uint64(bits)
 	}
 	data := r.String()
-	l.bitmap.size = uint64(len(data))
-	l.bitmap.write(m, 0, data)
+	l.bitmap = paged.NewBytes(uint64(len(data)))
+	l.bitmap.Write(m, 0, data)
 	l.items = r.Unsigned()
 	if l.bits == 0 && l.power > 0 { // early versions of RedisBloom stored either bits or power, but not both
-		l.bits = 8 * l.bitmap.size
+		l.bits = 8 * l.bitmap.Len()
 	}
 	return l
 }
