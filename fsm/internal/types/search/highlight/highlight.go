@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
@@ -45,6 +46,8 @@ type Summary struct {
 	Fragments int    // maximum number of fragments
 	Words     int    // approximate words of context per fragment
 	Separator string // follows each fragment
+
+	Tokenizer text.Tokenizer // of the index; a fragment begins and ends at the boundaries of its words
 }
 
 // A fragment is a run of matches.
@@ -58,7 +61,7 @@ func (f fragment) end() int   { return f[len(f)-1].End }
 func (o Summary) Of(s string, matches []Span, tags Tags) string {
 	if len(matches) == 0 {
 		if n := (o.Fragments*o.Words + 1) * wordBytes; n < len(s) {
-			return s[:wordsEnd(s, 0, n)]
+			return s[:o.wordsEnd(s, 0, n)]
 		}
 		return s
 	}
@@ -72,8 +75,8 @@ func (o Summary) Of(s string, matches []Span, tags Tags) string {
 			limit = best[i+1].start()
 		}
 		passage := Span{
-			Start: wordsStart(s, max(written, f.start()-context), f.start()),
-			End:   wordsEnd(s, f.end(), min(limit, f.end()+context+1)),
+			Start: o.wordsStart(s, max(written, f.start()-context), f.start()),
+			End:   o.wordsEnd(s, f.end(), min(limit, f.end()+context+1)),
 		}
 		tags.write(&b, s, passage, f)
 		b.WriteString(o.Separator)
@@ -99,25 +102,25 @@ func (o Summary) choose(matches []Span) []fragment {
 	return all
 }
 
-func isSeparator(r rune) bool {
-	punctuation := r < 0x80 && r != '_' && text.IsPunctuation(byte(r))
-	return r <= ' ' || punctuation
+func (o Summary) isSeparator(r rune) bool {
+	return r <= ' ' || r == '\\' || o.Tokenizer.Separates(r)
 }
 
-func isLetter(r rune) bool { return !isSeparator(r) }
+func (o Summary) isLetter(r rune) bool { return !o.isSeparator(r) }
 
 // wordsStart returns where the first whole word of s[from:to] begins.
-func wordsStart(s string, from, to int) int {
+func (o Summary) wordsStart(s string, from, to int) int {
 	context := s[from:to]
 	if from > 0 {
-		context = strings.TrimLeftFunc(context, isLetter)
+		context = strings.TrimLeftFunc(context, o.isLetter)
 	}
-	return to - len(strings.TrimLeftFunc(context, isSeparator))
+	return to - len(strings.TrimLeftFunc(context, o.isSeparator))
 }
 
 // wordsEnd returns the end of the last word in s[from:to] that is followed by a separator. If there is no such word but the range begins
 // with a separator, it returns the position after that separator, as Redis does.
-func wordsEnd(s string, from, to int) int {
-	context := strings.TrimRightFunc(s[from:to], isLetter)
-	return from + max(len(strings.TrimRightFunc(context, isSeparator)), min(1, len(context)))
+func (o Summary) wordsEnd(s string, from, to int) int {
+	context := strings.TrimRightFunc(s[from:to], o.isLetter)
+	_, first := utf8.DecodeRuneInString(context)
+	return from + max(len(strings.TrimRightFunc(context, o.isSeparator)), first)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func foxes(s string) (matches []Span) {
-	for w := range text.Words(s) {
+	for w := range text.UnicodeTokenizer.Words(s, text.English) {
 		if w.Term == "fox" {
 			matches = append(matches, Span{w.Start, w.End})
 		}
@@ -31,7 +31,7 @@ func TestSummary(t *testing.T) {
 		{1, "no match", "no match"},
 		{1, "no" + gap, "no über über über über"},
 	} {
-		if got := (Summary{c.fragments, 4, "|"}).Of(c.text, foxes(c.text), Tags{"[", "]"}); got != c.want {
+		if got := (Summary{Fragments: c.fragments, Words: 4, Separator: "|"}).Of(c.text, foxes(c.text), Tags{"[", "]"}); got != c.want {
 			t.Errorf("%d of %q: got %q, want %q", c.fragments, c.text, got, c.want)
 		}
 	}
@@ -44,7 +44,7 @@ func FuzzSummary(f *testing.F) {
 		if got := (Tags{}).Mark(s, foxes(s)); got != s {
 			t.Errorf("marked without tags: %q", got)
 		}
-		if got := (Summary{int(fragments), int(words), ""}).Of(s, foxes(s), Tags{}); len(got) > len(s) {
+		if got := (Summary{Fragments: int(fragments), Words: int(words)}).Of(s, foxes(s), Tags{}); len(got) > len(s) {
 			t.Errorf("the summary is longer than the text: %q", got)
 		}
 	})

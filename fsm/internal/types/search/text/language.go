@@ -28,6 +28,16 @@ import (
 // A Language chooses a stemmer. The zero value is English.
 type Language uint8
 
+// The languages that have rules of their own.
+const (
+	English Language = 0
+	Chinese Language = firstNew
+)
+
+// firstNew is the first language that needs feature level 12.
+const firstNew = 18
+
+// languages is indexed by Language. Indexes store these numbers, so only append to it.
 var languages = [...]struct {
 	name string
 	stem func(*snowballstem.Env) bool
@@ -50,6 +60,17 @@ var languages = [...]struct {
 	{"swedish", swedish.Stem},
 	{"tamil", tamil.Stem},
 	{"turkish", turkish.Stem},
+	{"chinese", nil},
+	{"armenian", nil},
+	{"basque", nil},
+	{"catalan", nil},
+	{"greek", nil},
+	{"hindi", nil},
+	{"indonesian", nil},
+	{"lithuanian", nil},
+	{"nepali", nil},
+	{"serbian", nil},
+	{"yiddish", nil},
 }
 
 // ParseLanguage returns the language with the given name, ignoring case.
@@ -69,6 +90,9 @@ func IsUnsupportedLanguage(name string) bool {
 		"nepali", "serbian", "tagalog", "yiddish"}, Lower(name))
 }
 
+// IsNew reports whether the language needs feature level 12.
+func (l Language) IsNew() bool { return l >= firstNew }
+
 // String returns the name of the language, in lower case.
 func (l Language) String() string { return languages[l].name }
 
@@ -82,7 +106,7 @@ const WorkStem = 60
 
 // Stem returns the stem of a term. That may be the term itself.
 func (l Language) Stem(term string) string {
-	if len(term) > maxStemmed || !utf8.ValidString(term) {
+	if languages[l].stem == nil || len(term) > maxStemmed || !utf8.ValidString(term) {
 		return term
 	}
 	env := snowballstem.NewEnv(term)
@@ -107,3 +131,6 @@ const StemMark = "\x01"
 
 // FirstWord is the lowest possible term of a word, in byte order.
 const FirstWord = " "
+
+// WorkSegment is the work per byte of splitting a Chinese text into words, in the units of package call.
+const WorkSegment = 2

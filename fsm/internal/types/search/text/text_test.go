@@ -20,7 +20,7 @@ func TestWords(t *testing.T) {
 		{"ÄΩ\xff 3.5", "äω\xff@0-5 3@6-7 5@8-9"},
 	} {
 		var words []string
-		for w := range Words(c[0]) {
+		for w := range RedisTokenizer.Words(c[0], English) {
 			words = append(words, fmt.Sprintf("%s@%d-%d", w.Term, w.Start, w.End))
 		}
 		if got := strings.Join(words, " "); got != c[1] {
@@ -84,7 +84,7 @@ func TestPatterns(t *testing.T) {
 func FuzzWords(f *testing.F) {
 	f.Add(`Running\'s Häuser книгами kitaplarımızdaki وبالمكتبات மரங்களுக்கு h\-éireann házakkal talossaan ações înţelegere`)
 	f.Fuzz(func(t *testing.T, s string) {
-		for w := range Words(s[:min(len(s), 1000)]) {
+		for w := range RedisTokenizer.Words(s[:min(len(s), 1000)], English) {
 			for l := range languages {
 				if w.Term < FirstWord || Language(l).Stem(w.Term) == "" {
 					t.Fatalf("%q in %s", w.Term, Language(l))

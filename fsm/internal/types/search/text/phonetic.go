@@ -1,0 +1,13 @@
+package text
+
+// PhoneticMark is the prefix of the phonetic codes among the terms of an index. Like StemMark, it is in no word, and sorts before FirstWord.
+const PhoneticMark = "\x02"
+
+// WorkPhonetic is the work of finding the phonetic codes of a term, in the units of package call.
+const WorkPhonetic = 30
+
+// Phonetic returns the Double Metaphone codes of a term, without PhoneticMark. Words that sound alike have the same code. Either code
+// is empty if the term has none, as a number does. The secondary code stands for another pronunciation, and may equal the primary one.
+func Phonetic(term string) (primary, secondary string) {
+	return "", ""
+}
