@@ -66,14 +66,20 @@ func (e *editor) intern(vectors []Vector) {
 	}
 }
 
-// insert adds a node with the lowest unused id. In each layer, it links the node with up to m nodes around it, in both directions.
+// insert adds a node with the lowest unused id, and links it.
 func (e *editor) insert(v Vector, doc uint32) {
 	id, ok := e.unused.PopMin()
 	if !ok {
 		id = uint32(e.nodes.Len())
 	}
-	surroundings := e.surroundings(v, e.height(id))
-	e.create(id, v, doc)
+	height := e.newHeight(id)
+	surroundings := e.surroundings(v, height)
+	e.create(id, v, doc, height)
+	e.connect(id, surroundings)
+}
+
+// connect links a node with up to m of the nodes around it in each layer, in both directions.
+func (e *editor) connect(id uint32, surroundings [][]candidate) {
 	for layer, near := range surroundings {
 		for i, other := range e.choose(near, e.m) {
 			if i >= DefaultM && e.walk.exhausted() {
@@ -105,9 +111,9 @@ func (e *editor) surroundings(v Vector, height int) [][]candidate {
 }
 
 // create adds a node without links.
-func (e *editor) create(id uint32, v Vector, doc uint32) {
+func (e *editor) create(id uint32, v Vector, doc uint32, height int) {
 	e.nodes.Set(id, node{vector: v, first: doc, owners: 1})
-	e.links.Set(id, make([]links, e.height(id)))
+	e.links.Set(id, make([]links, height))
 	e.byBlob[v.blob] = id
 	e.byHeight.Insert(e.rank(id))
 	e.nodesChanged()

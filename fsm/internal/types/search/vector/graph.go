@@ -11,7 +11,7 @@ import (
 
 // A graph is a hierarchical navigable small world (HNSW). Layer 0 has all nodes, and each further layer has about one in m of the
 // nodes in the layer below. In each of its layers, a node has directed links to nodes near it. The graph of Vamana has only layer
-// 0.
+// 0 until AddLayers is called (layers.go).
 //
 // Invariants:
 //   - There is one node for each distinct finite vector. Its owners are the documents that have this vector.
@@ -25,6 +25,8 @@ type graph struct {
 	degree int // maximum number of links from a node in layer 0
 	vamana bool
 
+	layered uint32 // nodes with this id or a higher one are only in layer 0
+
 	nodes    paged.Array[node]
 	links    paged.Array[[]links] // by node, and then by layer; nil for an unused id
 	coOwners btree.Set[pair]      // node and document, for all owners but the first
@@ -37,7 +39,7 @@ func newGraph(o Options) *graph {
 	if o.Algorithm == Vamana {
 		return &graph{space: newSpace(o), m: o.M, degree: o.M, vamana: true}
 	}
-	return &graph{space: newSpace(o), m: o.M, degree: 2 * o.M}
+	return &graph{space: newSpace(o), m: o.M, degree: 2 * o.M, layered: allLayered}
 }
 
 type node struct {
@@ -56,18 +58,32 @@ func pairOf(first, second uint32) pair { return pair(first)<<32 | pair(second) }
 func (p pair) first() uint32           { return uint32(p >> 32) }
 func (p pair) second() uint32          { return uint32(p) }
 
-// height returns the number of layers of a node. A hash of its id (SplitMix64) takes the place of a random number.
-func (g *graph) height(id uint32) int {
-	const maxHeight = 32
-	if g.vamana {
+// maxHeight is the maximum number of layers of a node.
+const maxHeight = 32
+
+// height returns the number of layers of a node.
+func (g *graph) height(id uint32) int { return len(g.links.Get(id)) }
+
+// newHeight returns the number of layers of a node that is created with the given id.
+func (g *graph) newHeight(id uint32) int {
+	if id >= g.layered {
 		return 1
+	}
+	return g.drawHeight(id)
+}
+
+// drawHeight draws a number of layers. A hash of the id (SplitMix64) takes the place of a random number.
+func (g *graph) drawHeight(id uint32) int {
+	ratio := uint64(g.m)
+	if g.vamana { // its m is the degree of layer 0
+		ratio = min(ratio, DefaultM)
 	}
 	h := (uint64(id) + 1) * 0x9e3779b97f4a7c15
 	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
 	h = (h ^ h>>27) * 0x94d049bb133111eb
 	h ^= h >> 31
 	height := 1
-	for m := uint64(g.m); h%m == 0 && height < maxHeight; h /= m {
+	for ; h%ratio == 0 && height < maxHeight; h /= ratio {
 		height++
 	}
 	return height

@@ -15,7 +15,7 @@ type Algorithm uint8
 const (
 	Flat   Algorithm = iota // compares the query with every vector
 	HNSW                    // walks through a graph, and may miss some neighbors
-	Vamana                  // like HNSW, but the graph has a single layer with more links
+	Vamana                  // like HNSW, but a node gets more links; see also Index.AddLayers
 )
 
 // An Element is the type of the numbers in a vector.

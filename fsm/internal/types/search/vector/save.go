@@ -9,7 +9,8 @@ import (
 
 // docs/internals/formats/vectors.md describes the format.
 const (
-	formatVersion = 1
+	versionPlain  = 1
+	versionLayers = 2 // for a graph of Vamana that has layers
 	pieceSize     = 64 << 10
 )
 
@@ -17,7 +18,12 @@ const (
 // last is about 64 KB. emit may keep the pieces.
 func (x *Index) Save(emit func(piece []byte)) {
 	w := &writer{emit: emit}
-	w.number(formatVersion)
+	if g := x.graph; g != nil && g.vamana && g.layered > 0 {
+		w.number(versionLayers)
+		w.number(int(g.layered))
+	} else {
+		w.number(versionPlain)
+	}
 	w.number(x.documents.Len())
 	for doc := range uint32(x.documents.Len()) {
 		w.number(len(x.documents.Get(doc)))
@@ -58,10 +64,13 @@ func (x *Index) saveGraph(w *writer) {
 // vectors.
 func Load(o Options, pieces [][]byte, vectorsOf func(doc uint32) []Vector) (*Index, error) {
 	r := &reader{Reader: wire.NewReader(slices.Concat(pieces...))}
-	if r.Uvarint() != formatVersion {
+	x := New(o)
+	switch version := r.Uvarint(); {
+	case version == versionLayers && o.Algorithm == Vamana:
+		x.graph.layered = r.below(allLayered + 1)
+	case version != versionPlain:
 		return nil, errVersion
 	}
-	x := New(o)
 	for doc := range r.count() {
 		var vectors []Vector
 		if count := r.Uvarint(); count > 0 {
@@ -99,7 +108,7 @@ func (x *Index) loadNodes(r *reader) bool {
 		if _, taken := x.editor.byBlob[v.blob]; taken || !v.finite() {
 			return false
 		}
-		x.editor.create(id, v, doc)
+		x.editor.create(id, v, doc, x.graph.newHeight(id))
 	}
 	return true
 }

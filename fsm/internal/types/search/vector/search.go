@@ -20,6 +20,9 @@ type Query struct {
 	Epsilon float64         // replaces Options.Epsilon, unless it is 0
 	Exact   bool            // do not use the graph
 
+	// Layers makes up for the layers that Index.AddLayers has not added yet. It changes results and work, so it needs the same feature level.
+	Layers bool
+
 	// Compare orders documents with equal distances. If it is nil or returns 0, they are ordered by id.
 	Compare func(a, b uint32) int
 }
@@ -74,7 +77,7 @@ func (x *Index) ef(q Query) int { return max(1, cmp.Or(q.EF, x.options.EFRuntime
 
 // newWalk returns a walk that gives up when it has cost as much as the scan that it is meant to avoid.
 func (x *Index) newWalk(q Query, m module.Meter) *walk {
-	return &walk{graph: x.graph, target: q.Vector, budget: budget{m, x.allowedVectors(q) * x.space.work}}
+	return &walk{graph: x.graph, target: q.Vector, samples: q.Layers, budget: budget{m, x.allowedVectors(q) * x.space.work}}
 }
 
 // allowedVectors estimates how many vectors the query's filter allows.

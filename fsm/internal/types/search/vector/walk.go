@@ -38,6 +38,8 @@ type walk struct {
 	target Vector
 	filter *roaring.Bitmap // the documents whose nodes may be found in layer 0; nil allows all
 
+	samples bool // see Query.Layers
+
 	visited    idSet
 	open, best queue
 	fresh      []candidate // the result of expand
@@ -45,7 +47,13 @@ type walk struct {
 }
 
 // fromTop returns up to ef nodes near the target, the nearest first. The graph must not be empty.
-func (w *walk) fromTop(ef int) []candidate { return w.search(w.descend(0), 0, ef) }
+func (w *walk) fromTop(ef int) []candidate {
+	starts := w.descend(0)
+	if w.samples {
+		starts[0] = w.nearestSample(starts[0])
+	}
+	return w.search(starts, 0, ef)
+}
 
 // descend walks greedily through the layers above the given one, and returns the node at which to start in that layer.
 func (w *walk) descend(layer int) []candidate {
