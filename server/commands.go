@@ -60,6 +60,7 @@ func (f *families) table() (*commands.Table, session.Rules, error) {
 		f.replication.SyncCommands(),
 		f.catalog.ModuleCommands(),
 		admin.CursorCommands(),
+		f.config.SearchCommands(),
 		session.WaitCommands(),
 		f.migrate.Commands(),
 		f.debug.Commands(),

@@ -15,16 +15,17 @@ import (
 
 // The limits on the cursors of one node.
 const (
-	maxCursors = 10_000
-	maxBytes   = 256 << 20
-	maxIdle    = 5 * time.Minute
+	maxCursors  = 10_000
+	maxBytes    = 256 << 20
+	longestIdle = 24 * time.Hour
 )
 
 // A Store holds the cursors of a node. The zero value is empty. Any goroutine may use it.
 type Store struct {
-	mu    sync.Mutex
-	byID  map[int64]*cursor
-	bytes int
+	mu       sync.Mutex
+	byID     map[int64]*cursor
+	bytes    int
+	perIndex map[string]int // the number of cursors, by Options.Index
 }
 
 // An Owner may use a cursor.
@@ -33,8 +34,17 @@ type Owner struct {
 	Generation uint64 // distinguishes the user from a later user with the same name
 }
 
+// Options describe a new cursor.
+type Options struct {
+	Index      string // the name with which the query named its index
+	IndexLimit int    // the number of cursors that may have this Index
+	Count      int    // rows per page
+	IdleMS     int64  // the cursor expires if nobody reads it for this long
+}
+
 type cursor struct {
 	result
+	index     string
 	owner     Owner
 	permitted func() bool
 	protocol  int
@@ -44,40 +54,47 @@ type cursor struct {
 	expiry    *time.Timer
 }
 
-// Open answers with the first count rows of a reply to FT.AGGREGATE, and opens a cursor if the reply has more rows. The cursor expires if
-// nobody reads it for idleMS. Each Read calls permitted, which reports whether the owner may still see the rows.
-func (s *Store) Open(owner Owner, permitted func() bool, reply []byte, count int, idleMS int64, out *output.Buffer) {
-	c := &cursor{result: parseResult(reply), owner: owner, permitted: permitted, protocol: out.Protocol(), count: count, bytes: cap(reply),
-		idle: time.Duration(min(idleMS, maxIdle.Milliseconds())) * time.Millisecond}
-	first := c.cut(count)
-	id := int64(0)
-	if c.left > 0 {
-		id = s.add(c)
-		if id == 0 {
-			out.Error(errs.CursorsFull)
-			return
-		}
+// Open answers with the first page of a reply to FT.AGGREGATE, and opens a cursor if that page is full. As in Redis, a cursor ends with the
+// first page that is not full, which may be empty. Each Read calls permitted, which reports whether the owner may still see the rows.
+func (s *Store) Open(owner Owner, permitted func() bool, reply []byte, o Options, out *output.Buffer) {
+	c := &cursor{result: parseResult(reply), index: o.Index, owner: owner, permitted: permitted, protocol: out.Protocol(), count: o.Count,
+		bytes: cap(reply), idle: time.Duration(min(o.IdleMS, longestIdle.Milliseconds())) * time.Millisecond}
+	first := c.cut(c.count)
+	if first.left < c.count {
+		first.write(out, 0)
+		return
+	}
+	id, problem := s.add(c, o.IndexLimit)
+	if problem != "" {
+		out.Error(problem)
+		return
 	}
 	first.write(out, id)
 }
 
-// add returns the id of a new cursor, or 0 if there is no room. IDs are random, so that cursors on different nodes do not share an ID.
-func (s *Store) add(c *cursor) (id int64) {
+// add returns the id of a new cursor, or an error text if there is no room. IDs are random, so that cursors on different nodes do not
+// share an ID.
+func (s *Store) add(c *cursor, indexLimit int) (id int64, problem string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.byID) >= maxCursors || s.bytes+c.bytes > maxBytes {
-		return 0
+		return 0, errs.CursorsFull
+	}
+	if s.perIndex[c.index] >= indexLimit {
+		return 0, errs.CursorsOfIndex(indexLimit)
 	}
 	if s.byID == nil {
 		s.byID = map[int64]*cursor{}
+		s.perIndex = map[string]int{}
 	}
 	for id == 0 || s.byID[id] != nil {
 		id = rand.Int64N(1 << 53) // JavaScript clients cannot represent larger integers exactly
 	}
 	s.byID[id] = c
 	s.bytes += c.bytes
+	s.perIndex[c.index]++
 	c.expiry = time.AfterFunc(c.idle, func() { s.Delete(c.owner, id) })
-	return id
+	return id, ""
 }
 
 // Read answers with the next rows of a cursor. If count is not 0, it is the size of this page and the following ones.
@@ -106,7 +123,7 @@ func (s *Store) next(owner Owner, id int64, count, protocol int) (page result, n
 		c.count = count
 	}
 	page = c.cut(c.count)
-	if c.left == 0 {
+	if page.left < c.count {
 		s.remove(id)
 		return page, 0, ""
 	}
@@ -135,7 +152,12 @@ func (s *Store) Close() {
 }
 
 func (s *Store) remove(id int64) {
-	s.byID[id].expiry.Stop()
-	s.bytes -= s.byID[id].bytes
+	c := s.byID[id]
+	c.expiry.Stop()
+	s.bytes -= c.bytes
+	s.perIndex[c.index]--
+	if s.perIndex[c.index] == 0 {
+		delete(s.perIndex, c.index)
+	}
 	delete(s.byID, id)
 }

@@ -16,7 +16,7 @@ func encode(words string) []byte { return []byte(strings.ReplaceAll(words+" ", "
 // open returns the first page of a reply, with one row, and the cursor.
 func open(s *Store, protocol int, reply string) (page string, id int64) {
 	out := output.New(protocol, nil)
-	s.Open(Owner{}, func() bool { return true }, encode(reply), 1, 1000, out)
+	s.Open(Owner{}, func() bool { return true }, encode(reply), Options{Index: "i", IndexLimit: 2 * maxCursors, Count: 1, IdleMS: 1000}, out)
 	if elements := output.ElementsOf(out.Buf); len(elements) == 2 {
 		return string(elements[0]), output.IntegerIn(elements[1])
 	}
@@ -42,6 +42,34 @@ func TestPages(t *testing.T) {
 		}
 		if got := read(&s, Owner{}, protocol, id, 5); got != string(encode("*2 "+with("*0", "*1 +c")+" :0")) || s.bytes != 0 {
 			t.Errorf("the last page is %q, and %d bytes are left", got, s.bytes)
+		}
+	}
+}
+
+func TestFullPageIsNeverTheLast(t *testing.T) {
+	var s Store
+	_, id := open(&s, 2, "*3 :2 +a +b")
+	for _, want := range []string{fmt.Sprint("*2 *2 :2 +b :", id), "*2 *1 :2 :0"} {
+		if got := read(&s, Owner{}, 2, id, 0); got != string(encode(want)) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	if _, id = open(&s, 2, "*2 :1 +a"); !s.Delete(Owner{}, id) {
+		t.Error("a full first page has no cursor")
+	}
+	if _, id = open(&s, 2, "*1 :0"); id != 0 || len(s.perIndex) != 0 {
+		t.Errorf("an empty result has the cursor %d, and the counts are %v", id, s.perIndex)
+	}
+}
+
+func TestLimitOfIndex(t *testing.T) {
+	var s Store
+	defer s.Close()
+	for i, index := range []string{"a", "b", "a", "a"} {
+		out := output.New(2, nil)
+		s.Open(Owner{}, nil, encode("*2 :1 +a"), Options{Index: index, IndexLimit: 2, Count: 1, IdleMS: 60_000}, out)
+		if refused := output.ErrorText(out.Buf) == errs.CursorsOfIndex(2); refused != (i == 3) {
+			t.Errorf("cursor %d: %q", i, out.Buf)
 		}
 	}
 }

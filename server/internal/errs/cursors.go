@@ -11,5 +11,10 @@ const (
 	CursorsFull    = "ERR This node has no room for the cursor: it keeps 10,000 of them, with 256 MB of rows"
 )
 
+// CursorsOfIndex is RediSearch's error for a cursor that would exceed search-index-cursor-limit.
+func CursorsOfIndex(limit int) string {
+	return "INDEX_CURSOR_LIMIT of " + strconv.Itoa(limit) + " has been reached for an index"
+}
+
 // CursorNotFound is the error of FT.CURSOR READ for a cursor that no longer exists, or belongs to another node or user.
 func CursorNotFound(id int64) string { return "Cursor not found, id: " + strconv.FormatInt(id, 10) }

@@ -2,6 +2,7 @@ package router
 
 import (
 	"bytes"
+	"strconv"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
@@ -59,11 +60,20 @@ func (c *Client) answerFromIndex(call *Call, reply []byte, out *output.Buffer) {
 	if option := call.IndexHooks.Cursor; option != nil {
 		if count, idleMS, ok := option(call.Args); ok {
 			store, owner := c.Cursors()
-			store.Open(owner, c.stillPermitted(call), reply, count, idleMS, out)
+			options := cursors.Options{Index: string(call.Args[1]), IndexLimit: int(c.numericSetting("search-index-cursor-limit")),
+				Count: count, IdleMS: min(idleMS, c.numericSetting("search-cursor-max-idle"))}
+			store.Open(owner, c.stillPermitted(call), reply, options, out)
 			return
 		}
 	}
 	out.MoveRaw(reply)
+}
+
+// numericSetting returns the value of a replicated parameter that is a number.
+func (c *Client) numericSetting(name string) int64 {
+	text, _ := c.node.Machine.Setting(name)
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
 }
 
 // stillPermitted returns a function that reports whether the client's user still has the permissions with which it ran a query. It does not

@@ -35,7 +35,8 @@ func Component() machine.Component {
 			},
 			Examples: examples(),
 		},
-		Commands: indexCommands,
+		Commands:   indexCommands,
+		Parameters: parameters,
 		Section: state.Section{
 			New: func(*state.State) any { return new(store) },
 			Fields: []state.Field{

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/request"
 )
 
 // RediSearch's error replies. Most have no error code.
@@ -29,7 +30,7 @@ func errNoIndex(name []byte) string {
 // Errors after which the server retries a query. These errors, and the rest in this file, do not exist in Redis.
 const (
 	ErrBuilding = "TRYAGAIN The index is being built, which needs free memory; FT.INFO shows the progress"
-	ErrChanging = "TRYAGAIN The index is being changed, or its keys are moving"
+	ErrChanging = string(request.ErrChanging)
 )
 
 // errBuilding returns ErrBuilding. In a transaction or a script the code is ERR instead of TRYAGAIN, because a client

@@ -23,7 +23,7 @@ func queryCommands() []*command.Spec {
 		reader{Command: request.Aggregate, missing: errNoIndex, cursor: request.CursorOf}.declare(command.Spec{Name: "ft.aggregate",
 			Usage: usage, Summary: "Group, transform and sort the documents that match a query", Complexity: "O(N) for N matching documents"}),
 		reader{Command: request.Hybrid, missing: errNoIndex}.declare(command.Spec{Name: "ft.hybrid", Since: "8.4.0",
-			Usage:   "index:string SEARCH query option [option ...]",
+			Usage:   "index:string [2] SEARCH query option [option ...]",
 			Summary: "Combine the rankings of a text query and a vector query", Complexity: "O(N) for N matching documents"}),
 		reader{Command: request.Profile, missing: errNoIndex}.declare(command.Spec{Name: "ft.profile",
 			Usage:   "index:string <SEARCH | AGGREGATE> [LIMITED] QUERY query [option [option ...]]",
@@ -49,7 +49,7 @@ func queryCommands() []*command.Spec {
 func onDefinition(answer func(*call.Context, request.Target)) call.Handler {
 	return func(ctx *call.Context) {
 		if x := lookup(ctx, ctx.Args[1], errNoIndex(ctx.Args[1])); x != nil {
-			answer(ctx, request.Target{Index: x.Index})
+			answer(ctx, request.Target{Index: x.Index, Settings: requestSettings(ctx)})
 		}
 	}
 }
@@ -77,11 +77,11 @@ func (r reader) handle(ctx *call.Context) {
 	if x == nil {
 		return
 	}
-	target := request.Target{Index: x.Index, Progress: x.Progress(ctx.DB)}
+	target := request.Target{Index: x.Index, Progress: x.Progress(ctx.DB), Settings: requestSettings(ctx)}
 	switch {
 	case x.Building() && !r.whileBuilding:
 		ctx.Out.Error(errBuilding(ctx))
-	case isNested(ctx) && r.wantsCursor(ctx.Args):
+	case isNested(ctx) && r.cursor != nil && target.Settings.WantsCursor(ctx.Args):
 		ctx.Out.Error(errNestedCursor)
 	case isPartial(ctx):
 		out := ctx.Out
@@ -95,13 +95,6 @@ func (r reader) handle(ctx *call.Context) {
 	default:
 		ctx.Out.Error(ErrChanging) // the client's node does not know yet that the cluster is sharded
 	}
-}
-
-func (r reader) wantsCursor(args [][]byte) (ok bool) {
-	if r.cursor != nil {
-		_, _, ok = r.cursor(args)
-	}
-	return ok
 }
 
 // A revisionSink puts the revision of an index in front of a partial result. Groups learn of a new definition or alias at different

@@ -6,7 +6,18 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/componenttest"
 	"github.com/redraftdb/redraft/fsm/internal/types/search"
+	"github.com/redraftdb/redraft/fsm/parameter"
 )
+
+// otherValue returns a valid value of a parameter that is not its default.
+func otherValue(p *parameter.Spec) string {
+	for _, value := range []string{"2", "3", "yes", "no", "return", "TFIDF"} {
+		if _, err := p.Normalize(value); err == nil && value != p.Default {
+			return value
+		}
+	}
+	return ""
+}
 
 func TestSuite(t *testing.T) {
 	t.Parallel()
@@ -33,6 +44,11 @@ func TestSuite(t *testing.T) {
 		l.Do("FT.TAGVALS i tags")
 		l.Do("FT.EXPLAIN i red")
 		l.Do("FT.EXPLAINCLI i red")
+
+		for _, p := range search.Component().Parameters() {
+			l.Set(p.Name, otherValue(p))
+		}
+		l.Do("FT.SEARCH i hat WITHSCORES")
 
 		l.Do("EXPIRE p:2 1")
 		l.Wait(time.Second)

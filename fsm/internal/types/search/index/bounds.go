@@ -7,7 +7,6 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 
-	"github.com/redraftdb/redraft/fsm/elementary"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
 )
@@ -174,7 +173,7 @@ func (b *bounds) finish(sum float64, rec *record) float64 {
 	bound := max(0, float64(rec.score)) * sum
 	switch b.Scorer {
 	case BM25StdTanh:
-		return elementary.Tanh(bound / tanhStretch)
+		return b.tanh(bound)
 	case TFIDFDocNorm:
 		return bound / float64(max(rec.length, 1))
 	}

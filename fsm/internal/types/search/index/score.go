@@ -1,6 +1,7 @@
 package index
 
 import (
+	"cmp"
 	"math"
 	"math/bits"
 	"slices"
@@ -39,6 +40,9 @@ func ParseScorer(name string) (Scorer, error) {
 	return 0, errScorer.With(name)
 }
 
+// String returns the name of the scorer.
+func (s Scorer) String() string { return scorerNames[s] }
+
 func (s Scorer) isStandardBM25() bool { return s <= BM25StdNorm }
 
 // The parameters of BM25. Redis stores them in single precision, which shows in the scores.
@@ -46,8 +50,9 @@ const (
 	saturation   = float64(float32(1.2)) // k1
 	ceiling      = float64(float32(2.2)) // k1 + 1
 	lengthEffect = 0.75                  // b
-	tanhStretch  = 4
 )
+
+const defaultTanhFactor = 4
 
 // scoring scores the hits of one search. Each product is converted to float64 before it is added. That prevents a fused
 // multiply-add, whose result would differ between CPUs.
@@ -59,6 +64,7 @@ type scoring struct {
 }
 
 func newScoring(v *view, o SearchOptions) *scoring {
+	o.TanhFactor = cmp.Or(o.TanhFactor, defaultTanhFactor)
 	return &scoring{v, o, float64(v.documents.length) / float64(max(v.Len(), 1)), map[string]float64{}}
 }
 
@@ -68,7 +74,7 @@ func (s *scoring) score(root *match, c candidate) (score float64) {
 	case BM25Std, BM25StdNorm:
 		score = docScore * s.sum(root, c)
 	case BM25StdTanh:
-		score = elementary.Tanh(docScore * s.sum(root, c) / tanhStretch)
+		score = s.tanh(docScore * s.sum(root, c))
 	case BM25:
 		score = docScore * s.sum(root, c) / c.spread(root)
 	case TFIDF:
@@ -87,6 +93,8 @@ func (s *scoring) score(root *match, c candidate) (score float64) {
 	}
 	return min(score, math.MaxFloat64)
 }
+
+func (s *scoring) tanh(score float64) float64 { return elementary.Tanh(score / float64(s.TanhFactor)) }
 
 // normalize completes the scores of BM25StdNorm: the best one becomes 1.
 func (s *scoring) normalize(hits []Hit) {

@@ -19,11 +19,12 @@ const MaxMemory = 512 << 20
 
 // SearchOptions say how Search scores, and which keys it may find.
 type SearchOptions struct {
-	Scores  bool // if false, all scores are 0
-	Scorer  Scorer
-	Best    int      // if not 0, Search may leave out each document that has a lower score than this many others
-	Payload []byte   // what Hamming compares with
-	InKeys  [][]byte // nil for all keys
+	Scores     bool // if false, all scores are 0
+	Scorer     Scorer
+	TanhFactor int      // what BM25StdTanh divides by; 0 means 4
+	Best       int      // if not 0, Search may leave out each document that has a lower score than this many others
+	Payload    []byte   // what Hamming compares with
+	InKeys     [][]byte // nil for all keys
 }
 
 // A Hit is a document that matches a query.

@@ -14,6 +14,7 @@ const (
 	errReducerArguments schema.Error = "Bad arguments for %s"
 	errPercentage       schema.Error = "Percentage must be between 0.0 and 1.0"
 	errSampleSize       schema.Error = "Sample size too large"
+	errGroups           schema.Error = "Aggregate GROUPBY exceeded MAX_AGGREGATE_GROUPS limit of %d groups"
 	errTooComplex       schema.Error = "ERR the request has too many properties or steps"
 	errMemory           schema.Error = "ERR the rows of the request need more than 512 MB"
 )

@@ -13,6 +13,7 @@ type group struct {
 	by       []int // the input columns to group by
 	reducers []reducer
 	output   *layout // the grouping columns, then one column per reducer, then the columns that later stages compute
+	maxRows  int
 }
 
 func (g *group) run(t Table, b *Budget) (Table, error) {
@@ -76,6 +77,9 @@ func (p *partition) addToGroup(r *Row) error {
 	p.identity = appendIdentity(p.identity[:0], p.values...)
 	size := groupedRowSize
 	n, ok := p.indexOf[string(p.identity)]
+	if !ok && len(p.rows) == p.maxRows {
+		return errGroups.With(p.maxRows)
+	}
 	if !ok {
 		row := Row{Values: make([]expr.Value, len(p.output.columns))}
 		copy(row.Values, p.values)

@@ -196,6 +196,19 @@ func (p *Plan) Limit(offset, count int) {
 	p.window.offset, p.window.count = offset, count
 }
 
+// Restrict limits the stages that the plan has so far. No sort or limit reaches past the first maxRows rows, and a GROUPBY fails if it
+// would produce more than maxGroups rows.
+func (p *Plan) Restrict(maxRows, maxGroups int) {
+	for _, s := range p.stages {
+		switch s := s.(type) {
+		case *window:
+			s.count = max(0, min(s.count, maxRows-s.offset))
+		case *group:
+			s.maxRows = maxGroups
+		}
+	}
+}
+
 func (p *Plan) pushWindow() {
 	w := &window{count: DefaultLimit}
 	if p.window != nil {
@@ -208,7 +221,7 @@ func (p *Plan) pushWindow() {
 // Group adds a stage that makes one row for each combination of values of the given properties. The new rows have a column for each of
 // these properties, and one for each reduction.
 func (p *Plan) Group(properties []string, reductions []Reduction) {
-	g := &group{output: newLayout()}
+	g := &group{output: newLayout(), maxRows: math.MaxInt}
 	yield := func(name string) {
 		if _, ok := g.output.positions[name]; ok {
 			p.fail(errRepeated.With(name))

@@ -14,36 +14,47 @@ import (
 
 // The defaults and limits of Redis.
 const (
-	cursorRows    = 1000
-	maxCursorIdle = 300_000 // ms
-	maxSortKeys   = 8
+	cursorRows  = 1000
+	maxSortKeys = 8
 )
 
 // An aggregate is the job of FT.AGGREGATE.
 type aggregate struct {
 	retrieval
-	cursor *cursor // nil without WITHCURSOR
+	cursor  *cursor // nil without WITHCURSOR
+	maxRows int     // limits the rows of the reply
 }
 
 type cursor struct{ rows, maxIdleMS int }
 
 // CursorOf reports whether the arguments of FT.AGGREGATE have the option WITHCURSOR. It returns the number of rows per reply and
-// how long an unused cursor is kept, with the defaults filled in. Aggregate itself always replies with all rows.
+// how long an unused cursor may be kept, which is math.MaxInt64 without MAXIDLE. Aggregate itself always replies with all rows.
 func CursorOf(args [][]byte) (count int, maxIdleMS int64, ok bool) {
-	if !slices.ContainsFunc(args, func(arg []byte) bool { return keywordOf(arg) == "WITHCURSOR" }) {
-		return 0, 0, false
-	}
-	a := newArguments(args, new(module.Tally))
-	a.skipsExpressions = true
-	c := parseAggregate(a).cursor
-	if c != nil && a.err == nil {
+	lenient := Settings{Level: call.NewestLevel, SearchResults: math.MaxInt, AggregateResults: math.MaxInt}
+	if c := lenient.cursorOf(args); c != nil {
 		return c.rows, int64(c.maxIdleMS), true
 	}
 	return 0, 0, false
 }
 
+// WantsCursor reports whether the arguments of FT.AGGREGATE are valid with these settings, and have the option WITHCURSOR.
+func (s Settings) WantsCursor(args [][]byte) bool { return s.cursorOf(args) != nil }
+
+func (s Settings) cursorOf(args [][]byte) *cursor {
+	if !slices.ContainsFunc(args, func(arg []byte) bool { return keywordOf(arg) == "WITHCURSOR" }) {
+		return nil
+	}
+	a := newArguments(args, s, new(module.Tally))
+	a.skipsExpressions = true
+	g := parseAggregate(a)
+	if a.err != nil {
+		return nil
+	}
+	return g.cursor
+}
+
 func parseAggregate(a *arguments) *aggregate {
-	g := &aggregate{retrieval: newRetrieval(a)}
+	g := &aggregate{retrieval: newRetrieval(a), maxRows: math.MaxInt}
 	g.plan.Add(pipeline.Column{Origin: pipeline.Distances})
 	for a.more() {
 		keyword := a.keyword()
@@ -55,31 +66,36 @@ func parseAggregate(a *arguments) *aggregate {
 		case "RETURN", "SUMMARIZE", "HIGHLIGHT", "NOCONTENT", "WITHSCORES", "WITHPAYLOADS", "WITHSORTKEYS", "WITHSCHEMA":
 			a.fail(errUnsupportedOption.With(keyword, "FT.AGGREGATE"))
 		default:
-			if !g.parseStep(keyword, a) {
+			if !g.parseStep(keyword, a, a.settings.AggregateResults) {
 				g.parseQueryOption(keyword, a)
 			}
 		}
 		a.fail(g.plan.Err())
 	}
+	g.restrict(a.settings, a.settings.AggregateResults)
+	if a.settings.production() && g.cursor == nil {
+		g.maxRows = a.settings.AggregateResults
+	}
 	return g
 }
 
 func parseCursor(a *arguments) *cursor {
-	c := &cursor{cursorRows, maxCursorIdle}
+	c := &cursor{cursorRows, math.MaxInt}
 	for {
 		switch {
 		case a.accept("COUNT"):
 			c.rows = a.integer("COUNT", 1, math.MaxInt32)
 		case a.accept("MAXIDLE"):
-			c.maxIdleMS = min(a.integer("MAXIDLE", 1, math.MaxInt), maxCursorIdle)
+			c.maxIdleMS = a.integer("MAXIDLE", 1, math.MaxInt)
 		default:
 			return c
 		}
 	}
 }
 
-// parseStep adds a step of an aggregation to the plan. It returns false if the keyword does not begin a step.
-func (r *retrieval) parseStep(keyword string, a *arguments) bool {
+// parseStep adds a step of an aggregation to the plan. It returns false if the keyword does not begin a step. maxRows limits the
+// count of LIMIT.
+func (r *retrieval) parseStep(keyword string, a *arguments, maxRows int) bool {
 	switch keyword {
 	case "LOAD":
 		r.parseLoad(a)
@@ -90,7 +106,7 @@ func (r *retrieval) parseStep(keyword string, a *arguments) bool {
 	case "SORTBY":
 		r.parseSort(a)
 	case "LIMIT":
-		r.plan.Limit(parseLimit(a))
+		r.plan.Limit(parseLimit(a, maxRows))
 	default:
 		return false
 	}
@@ -167,7 +183,9 @@ func (r *retrieval) parseSort(a *arguments) {
 		descending := !a.accept("ASC") && a.accept("DESC")
 		keys = append(keys, pipeline.SortKey{Column: column, Descending: descending})
 	})
-	r.plan.Sort(keys...)
+	if len(keys) > 0 || !a.settings.production() {
+		r.plan.Sort(keys...)
+	}
 	if a.accept("MAX") {
 		n := a.rows("MAX")
 		if n > 0 {
@@ -188,6 +206,7 @@ func (g *aggregate) answer(out reply.Sink) error {
 	return err
 }
 
-func (*aggregate) write(out reply.Sink, r result) {
+func (g *aggregate) write(out reply.Sink, r result) {
+	r.Rows = r.Rows[:min(len(r.Rows), g.maxRows)]
 	r.write(out, 1, func(row pipeline.Row) { r.writeProperties(label(out, "extra_attributes"), row) })
 }

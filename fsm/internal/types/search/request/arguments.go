@@ -22,13 +22,14 @@ type arguments struct {
 	err              error
 	skipsExpressions bool // don't parse expressions: the plan will not run, and no budget limits the work of parsing them
 	budget           *pipeline.Budget
+	settings         Settings
 
 	timeoutMS int // the option TIMEOUT; 0 for no limit
 }
 
 // newArguments returns a reader for the arguments after the command name and the index name.
-func newArguments(args [][]byte, m module.Meter) *arguments {
-	return &arguments{all: args[min(2, len(args)):], budget: pipeline.NewBudget(m)}
+func newArguments(args [][]byte, s Settings, m module.Meter) *arguments {
+	return &arguments{all: args[min(2, len(args)):], budget: pipeline.NewBudget(m), settings: s}
 }
 
 // fail records an error. It does nothing for nil.
@@ -110,6 +111,16 @@ func (a *arguments) integer(option string, minValue, maxValue int) int {
 	return max(minValue, min(n, maxValue))
 }
 
+// integerOr is like integer, but has one error for everything that can be wrong with the argument.
+func (a *arguments) integerOr(problem error, minValue, maxValue int) int {
+	failedBefore := a.err != nil
+	n := a.integer("", minValue, maxValue)
+	if a.err != nil && !failedBefore {
+		a.err = problem
+	}
+	return n
+}
+
 // rows reads a number of rows. It caps the number at pipeline.MaxLimit instead of rejecting it, because clients pass huge numbers to get
 // all rows.
 func (a *arguments) rows(option string) int {
@@ -145,7 +156,7 @@ func (a *arguments) names(option string) (names []string) {
 
 // within reads a count, and calls read until that many arguments are used up. read sees only those arguments.
 func (a *arguments) within(option string, read func(inner *arguments)) {
-	inner := &arguments{all: a.counted(option), budget: a.budget}
+	inner := &arguments{all: a.counted(option), budget: a.budget, settings: a.settings}
 	for inner.more() {
 		read(inner)
 	}

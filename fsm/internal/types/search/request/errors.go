@@ -12,6 +12,9 @@ const (
 	errTimeout           schema.Error = "Timeout limit was reached"
 	errUnsupportedOption schema.Error = "%s is not supported on %s"
 	errLimitOffset       schema.Error = "The `offset` of the LIMIT must be 0 when `num` is 0"
+	errLimitExceeds      schema.Error = "%s exceeds maximum of %d"
+	errTanhFactor        schema.Error = "BM25STD_TANH_FACTOR must be between 1 and 10000 inclusive"
+	errNeedArgument      schema.Error = "Need an argument for %s"
 	errDialect           schema.Error = "DIALECT requires a non negative integer >=1 and <= 4"
 	errParamsTwice       schema.Error = "Multiple PARAMS are not allowed. Parameters can be defined only once"
 	errParamsPairs       schema.Error = "Parameters must be specified in PARAM VALUE pairs"
@@ -28,6 +31,9 @@ const (
 	errNoHighlight       schema.Error = "Cannot use HIGHLIGHT/SUMMARIZE because NOOFSETS was specified at index level"
 	errHighlightOfJSON   schema.Error = "HIGHLIGHT/SUMMARIZE on JSON indexes requires RETURN with explicit field names"
 )
+
+// ErrChanging is the reply if the groups disagree about an index or the settings. The server retries the command.
+const ErrChanging schema.Error = "TRYAGAIN The index is being changed, or its keys are moving"
 
 // The errors for which Redis has no text that fits.
 const (

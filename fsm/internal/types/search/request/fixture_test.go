@@ -46,7 +46,7 @@ type group struct {
 }
 
 func newGroup(definition string) group {
-	return group{keyspace.New(1), Target{index.New(must(schema.Parse(words("i " + definition)))), 1}}
+	return group{keyspace.New(1), Target{Index: index.New(must(schema.Parse(words("i " + definition)))), Progress: 1}}
 }
 
 func (g group) putHash(key string, pairs ...string) {

@@ -97,9 +97,10 @@ func (h *hybrid) gather(ctx *call.Context, t Target, _ bool) error {
 	if err != nil {
 		return err
 	}
+	h.matching.Scores = true
 	byText, byVector := h.rankings()
 	u := union{ctx: ctx, loader: l, numbers: map[string]int{}}
-	if err := u.addBest(textQuery, index.SearchOptions{Scores: true, Scorer: h.matching.Scorer}, byText); err != nil {
+	if err := u.addBest(textQuery, h.matching, byText); err != nil {
 		return err
 	}
 	if err := u.addBest(vectorQuery, index.SearchOptions{}, byVector); err != nil {

@@ -48,9 +48,12 @@ func escape(name string) (escaped []byte) {
 }
 
 func parseHybrid(a *arguments) *hybrid {
+	if a.settings.production() {
+		a.accept("2")
+	}
 	a.expect("SEARCH")
 	h := &hybrid{retrieval: newRetrieval(a), vector: vectorClause{k: 10}, fusion: fusion{window: 20, constant: 60, alpha: 0.3, beta: 0.7}}
-	h.syntax.Dialect = 2
+	h.syntax.Dialect = max(h.syntax.Dialect, 2)
 	for range hybridColumns {
 		h.plan.Add(pipeline.Column{})
 	}
@@ -154,9 +157,11 @@ func (h *hybrid) parseSteps(a *arguments) {
 	for a.more() {
 		keyword := a.keyword()
 		switch {
-		case h.parseStep(keyword, a):
+		case h.parseStep(keyword, a, a.settings.SearchResults):
 			loads = loads || keyword == "LOAD"
 			a.fail(h.plan.Err())
+		case keyword == "COMBINE" && a.settings.production():
+			h.parseCombine(a)
 		case keyword == "NOSORT": // NOSORT allows any order, so there is nothing to do
 		case keyword == "WITHCURSOR" || keyword == "DIALECT":
 			a.fail(errUnsupportedOption.With(keyword, "FT.HYBRID"))
@@ -174,5 +179,6 @@ func (h *hybrid) parseSteps(a *arguments) {
 	if !h.plan.Limited() {
 		h.plan.Limit(0, pipeline.DefaultLimit)
 	}
+	h.restrict(a.settings, a.settings.SearchResults)
 	a.fail(h.plan.Err())
 }

@@ -22,7 +22,9 @@ func (r *retrieval) parseOption(keyword string, a *arguments) {
 			a.fail(schema.ErrUnsupported.With("FORMAT " + format))
 		}
 	case "WITHCOUNT", "WITHOUTCOUNT": // the total is always exact
-	case "EXPLAINSCORE", "EXPANDER", "WITHRAWIDS", "BM25STD_TANH_FACTOR":
+	case "BM25STD_TANH_FACTOR":
+		r.parseTanhFactor(keyword, a)
+	case "EXPLAINSCORE", "EXPANDER", "WITHRAWIDS":
 		a.fail(schema.ErrUnsupported.With(keyword))
 	default:
 		a.failUnknown()
@@ -46,7 +48,7 @@ func (r *retrieval) parseQueryOption(keyword string, a *arguments) {
 		r.syntax.InFields = a.names(keyword)
 	case "DIALECT":
 		r.syntax.Dialect = a.rows(keyword)
-		if r.syntax.Dialect < 1 || r.syntax.Dialect > 4 {
+		if r.syntax.Dialect < 1 || r.syntax.Dialect > MaxDialect {
 			a.fail(errDialect)
 		}
 	case "INKEYS":
@@ -66,6 +68,15 @@ func (r *retrieval) parseScorer(a *arguments) {
 	a.fail(err)
 }
 
+func (r *retrieval) parseTanhFactor(keyword string, a *arguments) {
+	if !a.settings.production() {
+		a.fail(schema.ErrUnsupported.With(keyword))
+	} else if !a.more() {
+		a.fail(errNeedArgument.With(keyword))
+	}
+	r.matching.TanhFactor = a.integerOr(errTanhFactor, 1, MaxTanhFactor)
+}
+
 func (r *retrieval) parseParams(a *arguments) {
 	if r.syntax.Params != nil {
 		a.fail(errParamsTwice)
@@ -82,11 +93,18 @@ func (r *retrieval) parseParams(a *arguments) {
 	})
 }
 
-func parseLimit(a *arguments) (offset, count int) {
+// parseLimit reads the arguments of LIMIT. maxCount is the setting that limits the results of the command.
+func parseLimit(a *arguments, maxCount int) (offset, count int) {
 	offset = a.rows("LIMIT")
 	count = a.rows("LIMIT")
-	if count == 0 && offset > 0 {
+	switch {
+	case count == 0 && offset > 0:
 		a.fail(errLimitOffset)
+	case !a.settings.production():
+	case count > maxCount:
+		a.fail(errLimitExceeds.With("LIMIT", maxCount))
+	case offset > a.settings.SearchResults: // as in Redis, this setting also applies to FT.AGGREGATE
+		a.fail(errLimitExceeds.With("OFFSET", a.settings.SearchResults))
 	}
 	return offset, count
 }

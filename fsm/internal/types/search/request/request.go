@@ -26,6 +26,7 @@ const unitsPerMS = 50_000
 type Target struct {
 	Index    *index.Index
 	Progress float64 // the fraction of the existing keys that the index has scanned; 1 once the index is built
+	Settings Settings
 }
 
 // A Command is a command whose reply depends on all keys of an index. Its number is the first byte of its partial results.
@@ -96,8 +97,8 @@ func (m commandMeter) KeepReply(bytes int64) { m.Context.KeepReply(bytes) }
 // run parses args, which begin with the names of the command and the index, and passes the resulting job to execute. It stops execute if
 // the work exceeds what TIMEOUT allows, so execute must count all of its work before it writes a reply. If anything fails, run writes the
 // error to out.
-func (c Command) run(args [][]byte, out reply.Sink, m meter, execute func(job) error) {
-	a := newArguments(args, m)
+func (c Command) run(args [][]byte, s Settings, out reply.Sink, m meter, execute func(job) error) {
+	a := newArguments(args, s, m)
 	j := c.parse(a)
 	switch {
 	case a.err != nil:
@@ -113,7 +114,7 @@ func (c Command) run(args [][]byte, out reply.Sink, m meter, execute func(job) e
 
 // Answer writes the reply to ctx.Args.
 func (c Command) Answer(ctx *call.Context, t Target) {
-	c.run(ctx.Args, ctx.Out, commandMeter{ctx}, func(j job) error {
+	c.run(ctx.Args, t.Settings, ctx.Out, commandMeter{ctx}, func(j job) error {
 		if err := j.gather(ctx, t, true); err != nil {
 			return err
 		}
@@ -123,10 +124,10 @@ func (c Command) Answer(ctx *call.Context, t Target) {
 
 // Partial replies with this group's partial result for ctx.Args, encoded as one string, or with an error.
 func (c Command) Partial(ctx *call.Context, t Target) {
-	c.run(ctx.Args, ctx.Out, commandMeter{ctx}, func(j job) error {
+	c.run(ctx.Args, t.Settings, ctx.Out, commandMeter{ctx}, func(j job) error {
 		err := j.gather(ctx, t, false)
 		if err == nil {
-			ctx.Out.Bulk(j.appendPartial([]byte{byte(c)}))
+			ctx.Out.Bulk(j.appendPartial(append(t.Settings.appendHeader(nil), byte(c))))
 		}
 		return err
 	})
@@ -135,7 +136,12 @@ func (c Command) Partial(ctx *call.Context, t Target) {
 // Merge combines the partial results of the command in args, and writes the reply. Together, the partial results must cover each key
 // exactly once. Merge replies with an error if one of them is malformed. It counts all of its work on m before it writes to out.
 func (c Command) Merge(args, partials [][]byte, out reply.Sink, m *call.Meter) {
-	c.run(args, out, m, func(j job) error { return c.merge(j, partials, out) })
+	settings, contents, err := cutHeaders(partials)
+	if err != nil {
+		out.Error(err.Error())
+		return
+	}
+	c.run(args, settings, out, m, func(j job) error { return c.merge(j, contents, out) })
 }
 
 func (c Command) merge(j job, partials [][]byte, out reply.Sink) error {
@@ -171,7 +177,7 @@ func ExplainCLI(ctx *call.Context, t Target) {
 
 // explain returns the tree of the query, or replies with an error.
 func explain(ctx *call.Context, t Target) (tree string, ok bool) {
-	a := newArguments(ctx.Args, ctx)
+	a := newArguments(ctx.Args, t.Settings, ctx)
 	s := parseSearch(a)
 	var q *query.Query
 	if a.err == nil {

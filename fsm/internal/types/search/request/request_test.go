@@ -158,9 +158,9 @@ func TestLimits(t *testing.T) {
 func TestCursorOf(t *testing.T) {
 	t.Parallel()
 	for rest, want := range map[string]string{
-		"*": "0 0 false", "* LOAD 1 WITHCURSOR": "0 0 false", "* WITHCURSOR COUNT 0": "0 0 false", "* withcursor": "1000 300000 true",
-		"* GROUPBY 0 APPLY 1 AS a SORTBY 1 @a WITHCURSOR": "1000 300000 true",
-		"* WITHCURSOR MAXIDLE 7 COUNT 5 LOAD *":           "5 7 true", "* WITHCURSOR MAXIDLE 999999": "1000 300000 true",
+		"*": "0 0 false", "* LOAD 1 WITHCURSOR": "0 0 false", "* WITHCURSOR COUNT 0": "0 0 false", "* withcursor": "1000 9223372036854775807 true",
+		"* GROUPBY 0 APPLY 1 AS a SORTBY 1 @a WITHCURSOR": "1000 9223372036854775807 true",
+		"* WITHCURSOR MAXIDLE 7 COUNT 5 LOAD *":           "5 7 true", "* WITHCURSOR MAXIDLE 999999": "1000 999999 true",
 	} {
 		if got := fmt.Sprint(CursorOf(example{Aggregate, rest}.args())); got != want {
 			t.Errorf("%s: got %s, want %s", rest, got, want)

@@ -31,9 +31,21 @@ type retrieval struct {
 	partials int // number of partial results read
 }
 
-// newRetrieval takes the text of the query from the next argument.
+// newRetrieval takes the text of the query from the next argument, and the defaults of the options from the settings.
 func newRetrieval(a *arguments) retrieval {
-	return retrieval{text: a.bytes("the query"), plan: pipeline.NewPlan(), budget: a.budget}
+	s := a.settings
+	a.timeoutMS = s.TimeoutMS
+	r := retrieval{text: a.bytes("the query"), plan: pipeline.NewPlan(), budget: a.budget}
+	r.syntax.Dialect = s.Dialect
+	r.matching = index.SearchOptions{Scorer: s.Scorer, TanhFactor: s.TanhFactor}
+	return r
+}
+
+// restrict applies the limits in the settings to the complete plan. maxRows is the setting that limits the results of the command.
+func (r *retrieval) restrict(s Settings, maxRows int) {
+	if s.production() {
+		r.plan.Restrict(maxRows, s.AggregateGroups)
+	}
 }
 
 func (r *retrieval) parseQuery(text []byte, t Target) (*query.Query, error) {

@@ -39,6 +39,7 @@ func parseSearch(a *arguments) *search {
 	}
 	s.planContent()
 	s.planOrder()
+	s.restrict(a.settings, a.settings.SearchResults)
 	a.fail(s.plan.Err())
 	return s
 }
@@ -73,7 +74,7 @@ func (s *search) parseArgument(a *arguments) {
 		descending := !a.accept("ASC") && a.accept("DESC")
 		s.sortBy = &sortField{name, descending}
 	case "LIMIT":
-		s.offset, s.count = parseLimit(a)
+		s.offset, s.count = parseLimit(a, a.settings.SearchResults)
 	case "ADDSCORES", "WITHCURSOR":
 		a.fail(errUnsupportedOption.With(keyword, "FT.SEARCH"))
 	default:
