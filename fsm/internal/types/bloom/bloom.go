@@ -7,7 +7,7 @@
 //
 // The package also serves as the example of a data type (package datatype):
 //
-//   - bloom.go declares the type and its commands.
+//   - bloom.go declares the type and its commands, and parameters.go its parameters.
 //   - filter.go and layer.go implement the value. They know nothing of keys and replies.
 //   - rdb.go, chunks.go and pieces.go implement its formats.
 //   - cmd_*.go are the handlers, and errors.go has their errors.
@@ -24,7 +24,8 @@ import (
 // Component returns the declaration of the type.
 func Component() machine.Component {
 	return machine.Component{
-		Name: "bloom",
+		Name:       "bloom",
+		Parameters: parameters,
 		Type: &datatype.Type{
 			Module:   command.Module{Name: "bf", Version: 80600, Category: "bloom"},
 			Level:    call.LevelModules,
@@ -53,7 +54,7 @@ func writeCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "bf.reserve", Usage: "key error_rate:double capacity:integer [EXPANSION expansion:integer] [NONSCALING]",
 			Since: "8.0.0", Complexity: "O(N) for a capacity of N", Summary: "Create an empty Bloom filter",
-			Flags: flags, Keys: keys, Handler: call.Handler(reserveCommand), Replicate: asIs},
+			Flags: flags, Keys: keys, Handler: call.Handler(reserveCommand), Replicate: call.Replicator(replicateReserve)},
 		{Name: "bf.add", Usage: "key item", Since: "8.0.0", Complexity: oneItem,
 			Summary: "Add an item to a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(addCommand), Replicate: asIs},
 		{Name: "bf.madd", Usage: "key item [item ...]", Since: "8.0.0", Complexity: manyItems,

@@ -7,11 +7,9 @@ import (
 )
 
 // BF.SCANDUMP returns a filter as a header, and then its bitmaps in chunks. No chunk spans two bitmaps. An iterator is a position in the
-// concatenated bitmaps, counted from 1. Each chunk comes with the iterator that points just past its end.
-const (
-	firstIterator = 1 // comes with the header
-	maxChunk      = 16 << 20
-)
+// concatenated bitmaps, counted from 1. Each chunk comes with the iterator that points just past its end, and the header comes
+// with paged.FirstPosition.
+const maxChunk = 16 << 20
 
 // A filterHeader starts the header, and is followed by one layerHeader per layer. They are little-endian, without padding.
 type filterHeader struct {
@@ -27,8 +25,8 @@ type layerHeader struct {
 	Power                  uint8
 }
 
-// header encodes the whole filter except the contents of its bitmaps.
-func (f *filter) header() []byte {
+// Header implements paged.Chunked.
+func (f *filter) Header() []byte {
 	// Append fails only for types without a fixed size.
 	b, _ := binary.Append(nil, binary.LittleEndian,
 		filterHeader{sum(f.layers).items, uint32(len(f.layers)), uint32(f.options), uint32(f.expansion)})
@@ -61,12 +59,12 @@ func parseHeader(b []byte) (f *filter, ok bool) {
 	return f, len(b) == 0 && f.valid() && sum(f.layers).items == head.Items
 }
 
-// seek returns the bitmap and the offset that an iterator points to. b is nil if the iterator is out of range.
-func (f *filter) seek(iterator int64) (b *paged.Bytes, offset uint64) {
-	if iterator < firstIterator {
+// Locate returns the bitmap and the offset that an iterator points to. b is nil if the iterator is out of range.
+func (f *filter) Locate(iterator int64) (b *paged.Bytes, offset uint64) {
+	if iterator < paged.FirstPosition {
 		return nil, 0
 	}
-	offset = uint64(iterator - firstIterator)
+	offset = uint64(iterator - paged.FirstPosition)
 	for i := range f.layers {
 		b = &f.layers[i].bitmap
 		if offset < b.Len() {

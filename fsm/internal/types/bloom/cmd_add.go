@@ -1,6 +1,7 @@
 package bloom
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -23,6 +24,7 @@ func reserveCommand(ctx *call.Context) {
 		ctx.Out.Error(errCreate)
 	} else {
 		create(ctx, f)
+		announce(ctx, f)
 	}
 }
 
@@ -42,11 +44,11 @@ func spendLayers(ctx *call.Context, layers []layer) {
 }
 
 func addCommand(ctx *call.Context) {
-	insertion{settings: defaultSettings(), items: ctx.Args[2:], single: true}.run(ctx)
+	insertion{items: ctx.Args[2:], single: true}.run(ctx)
 }
 
 func maddCommand(ctx *call.Context) {
-	insertion{settings: defaultSettings(), items: ctx.Args[2:]}.run(ctx)
+	insertion{items: ctx.Args[2:]}.run(ctx)
 }
 
 func insertCommand(ctx *call.Context) {
@@ -59,7 +61,7 @@ func insertCommand(ctx *call.Context) {
 
 // An insertion is a command that adds items.
 type insertion struct {
-	settings // used if the key does not exist
+	settings // used if the key does not exist; zero for those of the parameters
 	items    [][]byte
 	noCreate bool
 	single   bool // the reply is not an array
@@ -75,7 +77,7 @@ func (ins insertion) run(ctx *call.Context) {
 		ctx.Out.Error(errNotFound)
 		return
 	case !found:
-		f, ok = newFilter(ins.settings)
+		f, ok = newFilter(cmp.Or(ins.settings, configured(ctx)))
 		if !ok {
 			ctx.Out.Error(errCreate)
 			return
@@ -92,6 +94,7 @@ func (ins insertion) run(ctx *call.Context) {
 
 	if !found {
 		datatype.Put(ctx, key, f)
+		announce(ctx, f)
 	}
 	var buf [32]outcome
 	outcomes := f.add(buf[:0], ctx.DB.Memory(), ins.items, planned)

@@ -3,6 +3,7 @@ package bloom
 import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
@@ -20,9 +21,9 @@ func scandumpCommand(ctx *call.Context) {
 	var chunk []byte
 	if iterator == 0 {
 		ctx.Spend(call.WorkCopy * int64(f.Len()))
-		next = firstIterator
-		chunk = f.header()
-	} else if b, offset := f.seek(iterator); b != nil {
+		next = paged.FirstPosition
+		chunk = f.Header()
+	} else if b, offset := f.Locate(iterator); b != nil {
 		size := min(maxChunk, b.Len()-offset)
 		ctx.SpendGrowth(0, int(size))
 		next = iterator + int64(size)
@@ -44,7 +45,7 @@ func loadchunkCommand(ctx *call.Context) {
 	case !ok:
 	case found:
 		loadChunk(ctx, f, iterator, ctx.Args[3])
-	case iterator == firstIterator:
+	case iterator == paged.FirstPosition:
 		loadHeader(ctx, ctx.Args[3])
 	default:
 		ctx.Out.Error(errNotFound)
@@ -62,12 +63,12 @@ func loadHeader(ctx *call.Context, header []byte) {
 
 // loadChunk writes a chunk into the filter. end is the iterator that points just past the chunk.
 func loadChunk(ctx *call.Context, f *filter, end int64, chunk []byte) {
-	if end < max(firstIterator, int64(len(chunk))) {
+	if end < max(paged.FirstPosition, int64(len(chunk))) {
 		ctx.Out.Error(errBadChunk)
 		return
 	}
 	ctx.Spend(int64(f.Len()))
-	b, offset := f.seek(end - int64(len(chunk)))
+	b, offset := f.Locate(end - int64(len(chunk)))
 	switch {
 	case b == nil:
 		ctx.Out.Error(errChunkOffset)

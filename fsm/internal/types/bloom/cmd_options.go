@@ -18,8 +18,6 @@ const (
 	maxErrorRate = 0.25 // higher rates are reduced to this
 )
 
-func defaultSettings() settings { return settings{capacity: 100, errorRate: 0.01, expansion: 2} }
-
 // The following setters return the error of BF.RESERVE, or an empty string.
 
 func (s *settings) setErrorRate(arg []byte) (problem string) {
@@ -60,7 +58,7 @@ func (s *settings) setExpansion(arg []byte) (problem string) {
 
 // parseReserve reads the arguments of BF.RESERVE. An option is recognized at any position, and other words are ignored.
 func parseReserve(ctx *call.Context) (s settings, problem string) {
-	s = defaultSettings()
+	s = configured(ctx)
 	args := ctx.Args
 	if len(args) > 7 {
 		return s, call.ErrArity(ctx.Name())
@@ -73,7 +71,7 @@ func parseReserve(ctx *call.Context) (s settings, problem string) {
 	find := func(word string) int {
 		return slices.IndexFunc(args, func(arg []byte) bool { return command.IsWord(arg, word) })
 	}
-	s.nonScaling = find("NONSCALING") >= 0
+	s.nonScaling = s.nonScaling || find("NONSCALING") >= 0
 	at := find("EXPANSION")
 	if at < 0 {
 		return s, ""
@@ -90,7 +88,7 @@ func parseReserve(ctx *call.Context) (s settings, problem string) {
 
 // parseInsert reads the arguments of BF.INSERT. An option is recognized by its first letters.
 func parseInsert(ctx *call.Context) (ins insertion, problem string) {
-	ins.settings = defaultSettings()
+	ins.settings = configured(ctx)
 	for args := ctx.Args[2:]; len(args) > 0; args = args[1:] {
 		var set func([]byte) string
 		switch word := args[0]; {

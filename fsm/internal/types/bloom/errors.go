@@ -10,7 +10,7 @@ const (
 
 	// BF.RESERVE
 	errRate           = "ERR bad error rate"
-	errRateRange      = "ERR error rate must be in the range (0.000000, 1.000000)"
+	errRateRange      = "ERR error rate must be in the range " + rateInterval
 	errCapacity       = "ERR bad capacity"
 	errCapacityRange  = "ERR capacity must be in the range [1, 1073741824]"
 	errNoExpansion    = "ERR no expansion"
@@ -34,3 +34,5 @@ const (
 	errChunkOffset  = "ERR invalid offset - no link found"
 	errChunkSize    = "ERR invalid chunk - Too big for current filter"
 )
+
+const rateInterval = "(0.000000, 1.000000)"

@@ -89,7 +89,7 @@ func TestForgedFiltersAreRefused(t *testing.T) {
 	} {
 		f := filled(newMemory(), 10, 0)
 		forge(f, f.last())
-		if _, ok := parseHeader(f.header()); ok {
+		if _, ok := parseHeader(f.Header()); ok {
 			t.Errorf("%s: the header is accepted", name)
 		}
 		if f.Bytes() < 1<<20 {
@@ -108,7 +108,7 @@ func checkUsable(t *testing.T, f *filter) {
 			t.Fatalf("item %d is missing", i)
 		}
 	}
-	if again, ok := parseHeader(f.header()); !ok || !bytes.Equal(again.header(), f.header()) {
+	if again, ok := parseHeader(f.Header()); !ok || !bytes.Equal(again.Header(), f.Header()) {
 		t.Fatal("the header cannot be loaded")
 	}
 	if f.Bytes() < 1<<20 {
@@ -119,7 +119,7 @@ func checkUsable(t *testing.T, f *filter) {
 }
 
 func FuzzBloomHeader(f *testing.F) {
-	f.Add(filled(newMemory(), 2, 5).header())
+	f.Add(filled(newMemory(), 2, 5).Header())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if loaded, ok := parseHeader(b); ok {
 			checkUsable(t, loaded)

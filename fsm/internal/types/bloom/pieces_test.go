@@ -38,7 +38,7 @@ func TestBytesOfPieces(t *testing.T) {
 	f := filled(m, 100_000, 0)
 	f.last().bitmap.Write(m, paged.PageSize, []byte("abc"))
 	pieces := f.Cut()
-	for _, want := range []string{string(f.header()), "\x81\x40\x02ab", "\x83\x40\x02c\x00"} {
+	for _, want := range []string{string(f.Header()), "\x81\x40\x02ab", "\x83\x40\x02c\x00"} {
 		if got, _, _ := pieces.Next(nil, 2); string(got) != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
