@@ -37,10 +37,11 @@ type Directive struct {
 	Class     Class
 	Note      string // the reason for the class, or what to write instead; may be empty for InForce
 
-	written   string // the value as it was written, without quotes
-	value     string // in canonical form
-	overrides bool   // whether earlier directives for the parameter no longer count
-	err       error  // why the directive is Invalid
+	written    string // the value as it was written, without quotes
+	value      string // in canonical form
+	overrides  bool   // whether earlier directives for the parameter no longer count
+	isArgument bool   // the directive is an argument of loadmodule
+	err        error  // why the directive is Invalid
 }
 
 // markInvalid puts the directive into the Invalid class, unless err is nil.
@@ -88,7 +89,7 @@ func (r *Reader) Classify() Report {
 		report = append(report, &d)
 		source, overridden := overriddenAt[d.Parameter]
 		switch {
-		case d.Class == Invalid:
+		case d.Class == Invalid, d.Class == Overridden, d.Parameter == nil: // classified when it was read
 		case overridden:
 			d.Class, d.Note = Overridden, "by "+source
 		default:

@@ -169,6 +169,9 @@ func (r *Reader) set(d *Directive, words []string) {
 	case p.Name == includeDirective:
 		r.include(d, value)
 		return
+	case p.Name == loadModuleDirective:
+		r.loadModule(d, words)
+		return
 	case p.Line != nil:
 		value = p.Line(words)
 		if r.seen[p.Name] && !p.Is(parameter.Partial) {

@@ -61,7 +61,7 @@ func laterDataConstants() []*parameter.Spec {
 		constant("hash-seed", parameter.String, "", "the cluster chooses one seed for all nodes"),
 		constant("key-memory-histograms", parameter.Bool, "no", "there are no histograms of the memory of keys"),
 		constant("locale-collate", parameter.String, "C", "strings are compared byte by byte"),
-		constant("vset-force-single-threaded-execution", parameter.Bool, "no", "there are no vector sets"),
+		constant("vset-force-single-threaded-execution", parameter.Bool, "no", "commands on vector sets have no threads of their own"),
 	}
 }
 

@@ -28,7 +28,7 @@ func Parameters() []*parameter.Spec {
 		{"Redis servers as replicas", replicaParameters()},
 		{"Backups", backupParameters()},
 		{"Replicated: CONFIG SET changes them on all nodes; file and flags count for a new cluster only", replicatedParameters()},
-		{"Files of Redis", redisFileParameters()},
+		{"Files of Redis", append(redisFileParameters(), loadModule())},
 		{"Constants: parameters of Redis with one possible value, so that existing files work", append(constants(), unsupported()...)},
 	} {
 		for _, p := range g.parameters {

@@ -40,8 +40,6 @@ func unsupported() []*parameter.Spec {
 	}
 	const obsolete = "Redis 7 ignores it too"
 	return []*parameter.Spec{
-		refused("loadmodule", "JSON, Bloom filters and search are built in, and no module can be loaded",
-			"Remove the line if nothing needs the module; --restore-skip-unsupported leaves its keys out of an old file"),
 		refused("sentinel", "this is the file of a Sentinel, and a node would serve data at its port",
 			"Start the node with the file of the data server, and write `sentinel-port 26379` there"),
 		directive("gopher-enabled", "there is no Gopher protocol"),
