@@ -3,6 +3,7 @@ package highlight
 import (
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
@@ -33,6 +34,31 @@ func TestSummary(t *testing.T) {
 	} {
 		if got := (Summary{Fragments: c.fragments, Words: 4, Separator: "|"}).Of(c.text, foxes(c.text), Tags{"[", "]"}); got != c.want {
 			t.Errorf("%d of %q: got %q, want %q", c.fragments, c.text, got, c.want)
+		}
+	}
+}
+
+func TestSummaryUsesTokenizer(t *testing.T) {
+	t.Parallel()
+	const s = "one—two—three—four—fox—five—six—seven—eight"
+	for tokenizer, want := range []string{text.RedisTokenizer: "[fox]", text.UnicodeTokenizer: "four—[fox]—five"} {
+		o := Summary{Fragments: 1, Words: 4, Tokenizer: text.Tokenizer(tokenizer)}
+		if got := o.Of(s, foxes(s), Tags{"[", "]"}); got != want {
+			t.Errorf("tokenizer %d: got %q, want %q", tokenizer, got, want)
+		}
+	}
+}
+
+// TestSummaryKeepsCharactersWhole: the limits of a fragment are counted in bytes, and may fall into a character.
+func TestSummaryKeepsCharactersWhole(t *testing.T) {
+	t.Parallel()
+	for n := range 30 {
+		s := "同步" + strings.Repeat("。", n) + strings.Repeat("数据", n) + " fox。" + strings.Repeat("数据", n) + "，同步"
+		o := Summary{Fragments: 1, Words: n, Tokenizer: text.UnicodeTokenizer}
+		for _, matches := range [][]Span{nil, foxes(s)} {
+			if got := o.Of(s, matches, Tags{}); !utf8.ValidString(got) {
+				t.Errorf("%d words: got %q", n, got)
+			}
 		}
 	}
 }

@@ -131,6 +131,3 @@ const StemMark = "\x01"
 
 // FirstWord is the lowest possible term of a word, in byte order.
 const FirstWord = " "
-
-// WorkSegment is the work per byte of splitting a Chinese text into words, in the units of package call.
-const WorkSegment = 2

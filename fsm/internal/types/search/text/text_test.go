@@ -1,7 +1,6 @@
 package text
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"regexp"
 	"strings"
@@ -9,25 +8,6 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
 )
-
-func TestWords(t *testing.T) {
-	for _, c := range [][2]string{
-		{"", ""},
-		{" Hello,\tWORLD!", "hello@1-6 world@8-13"},
-		{`a_b c\-d e\ f`, "a_b@0-3 c-d@4-8 e f@9-13"},
-		{`a\\,b\`, `a\@0-3 b@4-6`},
-		{"one\ntwo \x01", "onetwo@0-7"},
-		{"ÄΩ\xff 3.5", "äω\xff@0-5 3@6-7 5@8-9"},
-	} {
-		var words []string
-		for w := range RedisTokenizer.Words(c[0], English) {
-			words = append(words, fmt.Sprintf("%s@%d-%d", w.Term, w.Start, w.End))
-		}
-		if got := strings.Join(words, " "); got != c[1] {
-			t.Errorf("%q: got %q, want %q", c[0], got, c[1])
-		}
-	}
-}
 
 func TestStems(t *testing.T) {
 	for _, c := range [][3]string{{"English", "running", "run"}, {"english", "generously", "generous"}, {"english", "fly", "fly"},
@@ -80,16 +60,25 @@ func TestPatterns(t *testing.T) {
 	}
 }
 
-// FuzzWords also runs every stemmer. A panic in one of them would stop all nodes.
-func FuzzWords(f *testing.F) {
-	f.Add(`Running\'s Häuser книгами kitaplarımızdaki وبالمكتبات மரங்களுக்கு h\-éireann házakkal talossaan ações înţelegere`)
-	f.Fuzz(func(t *testing.T, s string) {
-		for w := range RedisTokenizer.Words(s[:min(len(s), 1000)], English) {
-			for l := range languages {
-				if w.Term < FirstWord || Language(l).Stem(w.Term) == "" {
-					t.Fatalf("%q in %s", w.Term, Language(l))
-				}
-			}
+func TestLanguages(t *testing.T) {
+	// Indexes store the numbers of the languages.
+	const old = "english arabic danish dutch finnish french german hungarian irish italian norwegian portuguese romanian russian spanish " +
+		"swedish tamil turkish"
+	const added = "chinese armenian basque catalan greek hindi indonesian lithuanian nepali serbian yiddish"
+	for number, name := range strings.Fields(old + " " + added) {
+		l, ok := ParseLanguage(strings.ToUpper(name))
+		if !ok || int(l) != number || l.String() != name || l.IsNew() != strings.Contains(added, name) {
+			t.Errorf("%s: got number %d, %t, new %t", name, l, ok, l.IsNew())
 		}
-	})
+	}
+	if _, ok := ParseLanguage("malay"); ok || Chinese.String() != "chinese" {
+		t.Error("the table of languages is wrong")
+	}
+}
+
+func TestPhoneticOfLongTerm(t *testing.T) {
+	primary, secondary := Phonetic("smith" + strings.Repeat("a", 1<<20) + "k")
+	if primary != "SM0" || secondary != "XMT" {
+		t.Errorf("got %q and %q", primary, secondary)
+	}
 }

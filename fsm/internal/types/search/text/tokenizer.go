@@ -46,8 +46,12 @@ func (t Tokenizer) ignores(r rune) bool {
 	return t == UnicodeTokenizer && isInvisible(r)
 }
 
-// Words returns the words of s in order. The language only matters if it is written without spaces between the words.
+// Words returns the words of s in order. The language only matters if it is Chinese, which is written without spaces. Splitting
+// Chinese takes WorkSegment per byte, and has the same result with all tokenizers.
 func (t Tokenizer) Words(s string, l Language) iter.Seq[Word] {
+	if l == Chinese {
+		return segment(s)
+	}
 	return func(yield func(Word) bool) {
 		for start := 0; start < len(s); {
 			end, next, plain := t.scan(s, start)
