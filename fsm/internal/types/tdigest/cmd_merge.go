@@ -43,14 +43,14 @@ func parseMerge(ctx *call.Context) (req mergeRequest, problem string) {
 }
 
 func mergeCommand(ctx *call.Context) {
-	key := ctx.Args[1]
-	old, found, ok := datatype.Read[*digest](ctx, key)
-	if !ok {
-		return
-	}
 	req, problem := parseMerge(ctx)
 	if problem != "" {
 		ctx.Out.Error(problem)
+		return
+	}
+	key := ctx.Args[1]
+	old, found, ok := datatype.Read[*digest](ctx, key)
+	if !ok {
 		return
 	}
 	var inputs []*digest
