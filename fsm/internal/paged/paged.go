@@ -12,7 +12,7 @@ const pageLen = 128
 // An Array maps small numbers to elements. An element that was never set is the zero value of T. The zero Array is empty and ready to use.
 //
 // Elements are copied by assignment. If they have pointers or slices, replace what they refer to instead of changing it. Do not
-// copy an Array except with Freeze.
+// copy an Array except with Freeze or Fork.
 type Array[T any] struct {
 	pages           []page[T]
 	length          int
@@ -62,4 +62,12 @@ func (a *Array[T]) Set(i uint32, element T) {
 func (a *Array[T]) Freeze() Array[T] {
 	a.generation++
 	return *a
+}
+
+// Fork is like Freeze with the roles reversed: the result may be changed, and a must never be changed again. Fork only reads a, so it may
+// run in parallel with other readers.
+func (a *Array[T]) Fork() Array[T] {
+	fork := *a
+	fork.generation++
+	return fork
 }

@@ -59,3 +59,21 @@ func TestCopiesOnce(t *testing.T) {
 		t.Errorf("%v allocations, want 2: the directory and one page", allocations)
 	}
 }
+
+// TestFork: each array that was forked keeps its elements while its forks change.
+func TestFork(t *testing.T) {
+	arrays := []*Array[int]{{}}
+	models := []map[uint32]int{{}}
+	for step := range 5 {
+		fork, model := arrays[step].Fork(), maps.Clone(models[step])
+		for _, i := range []uint32{0, uint32(step * pageLen)} {
+			fork.Set(i, step+1)
+			model[i] = step + 1
+		}
+		arrays = append(arrays, &fork)
+		models = append(models, model)
+	}
+	for step := range 5 {
+		check(t, arrays[step+1], models[step+1], step*pageLen+1)
+	}
+}

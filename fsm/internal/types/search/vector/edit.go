@@ -25,7 +25,7 @@ type editor struct {
 
 	byBlob   map[string]uint32 // maps each vector to its node
 	byHeight btree.Set[pair]   // all nodes, in the order that the method rank defines
-	unused   btree.Set[uint32] // the free ids below nodes.Len()
+	unused   btree.Set[pair]   // the free ids below nodes.Len(), as the first and last id of each range
 
 	walk walk // reused for its buffers; its budget also pays for choosing links
 }
@@ -66,16 +66,26 @@ func (e *editor) intern(vectors []Vector) {
 	}
 }
 
-// insert adds a node with the lowest unused id, and links it.
-func (e *editor) insert(v Vector, doc uint32) {
-	id, ok := e.unused.PopMin()
-	if !ok {
-		id = uint32(e.nodes.Len())
-	}
+// insert adds a node with the lowest unused id, links it, and returns the id.
+func (e *editor) insert(v Vector, doc uint32) (id uint32) {
+	id = e.takeID()
 	height := e.newHeight(id)
 	surroundings := e.surroundings(v, height)
 	e.create(id, v, doc, height)
 	e.connect(id, surroundings)
+	return id
+}
+
+// takeID returns the lowest unused id, which the caller must use.
+func (e *editor) takeID() uint32 {
+	free, ok := e.unused.PopMin()
+	if !ok {
+		return uint32(e.nodes.Len())
+	}
+	if free.first() < free.second() {
+		e.unused.Insert(pairOf(free.first()+1, free.second()))
+	}
+	return free.first()
 }
 
 // connect links a node with up to m of the nodes around it in each layer, in both directions.
@@ -139,15 +149,15 @@ func (e *editor) delete(id uint32) {
 	}
 	delete(e.byBlob, e.vector(id).blob)
 	e.byHeight.Delete(e.rank(id))
-	e.release(id)
+	e.release(id, id)
 	e.nodesChanged()
 }
 
-// release marks an id as unused.
-func (e *editor) release(id uint32) {
-	e.nodes.Set(id, node{})
-	e.links.Set(id, nil)
-	e.unused.Insert(id)
+// release marks the ids from first to last as unused. Only the last one may still have a node.
+func (e *editor) release(first, last uint32) {
+	e.nodes.Set(last, node{})
+	e.links.Set(last, nil)
+	e.unused.Insert(pairOf(first, last))
 }
 
 // rank orders nodes by descending height, and then by id. The first node in this order is the entry point.

@@ -165,9 +165,11 @@ func (g *graph) removeOwner(id, doc uint32) {
 	g.nodes.Set(id, node{n.vector, n.first, n.owners - 1})
 }
 
+// The memory of the parts of a graph, in bytes.
+const perNode, perLink, perCoOwner = 176, 9, 16
+
 // bytes estimates the memory of the graph and its editor, without the vectors.
 func (g *graph) bytes() int64 {
-	const perNode, perLink, perCoOwner = 176, 9, 16
 	return int64(g.size)*perNode + int64(g.linkCount)*perLink + int64(g.coOwners.Len())*perCoOwner
 }
 

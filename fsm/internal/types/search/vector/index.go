@@ -9,6 +9,8 @@
 // An Index is deterministic. The same calls to Set lead to the same graph (graph.go, edit.go), results, work and Bytes on every
 // machine. The graph depends on the order of these calls, so a snapshot stores it (save.go). docs/internals/decisions/vectors.md
 // gives the reasons.
+//
+// A Graph is the same graph without documents, for vector sets (standalone.go, restore.go).
 package vector
 
 import (

@@ -96,7 +96,7 @@ func (x *Index) loadNodes(r *reader) bool {
 	for id := range r.count() {
 		position := r.below(x.vectors + 1)
 		if position == 0 {
-			x.editor.release(id)
+			x.editor.release(id, id)
 			continue
 		}
 		doc := r.below(x.documents.Len())

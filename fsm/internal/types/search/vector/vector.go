@@ -61,19 +61,29 @@ type space struct {
 	format     kernel.Format
 	metric     Metric
 	compressed bool
+	bits       int   // number of elements if each is one bit, or else 0
 	work       int64 // work of one distance, including fetching the vector from main memory
 }
 
+// The work of one distance is workCall, and a unit for every bytesPerUnit of a vector.
+const workCall, bytesPerUnit = 3, 256
+
 func newSpace(o Options) space {
-	const workCall, bytesPerUnit = 3, 256
 	widened := max(o.BlobSize(), 4*o.Dim)
-	return space{kernel.Format(o.Element), o.Metric, o.Compressed, workCall + int64(widened/bytesPerUnit)}
+	return space{format: kernel.Format(o.Element), metric: o.Metric, compressed: o.Compressed, work: workCall + int64(widened/bytesPerUnit)}
+}
+
+// newBitSpace returns the space of the encoding Bits.
+func newBitSpace(dim int) space {
+	return space{bits: dim, work: workCall + int64(2*Bits.Size(dim)/bytesPerUnit)}
 }
 
 // distance returns the distance between a and b. It is never NaN: a distance that cannot be calculated is +Inf. Meanwhile it prefetches
 // nextBlob, which may be empty, into the CPU cache.
 func (s space) distance(a, b Vector, nextBlob string) float64 {
 	switch {
+	case s.bits > 0:
+		return s.round(float64(2*kernel.DifferingBits(a.blob, b.blob)) / float64(s.bits))
 	case s.metric == L2 && !s.compressed: // this may be finite even though the squares of a and b overflow
 		return ordered(kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, nextBlob))
 	case !a.finite() || !b.finite():

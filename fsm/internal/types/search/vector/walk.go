@@ -38,7 +38,8 @@ type walk struct {
 	target Vector
 	filter *roaring.Bitmap // the documents whose nodes may be found in layer 0; nil allows all
 
-	samples bool // see Query.Layers
+	accepts func(id uint32) bool // if it is set, it takes the place of filter
+	samples bool                 // see Query.Layers
 
 	visited    idSet
 	open, best queue
@@ -159,6 +160,9 @@ func (w *walk) expand(id uint32, layer int) []candidate {
 
 // allows reports whether the filter allows an owner of a node.
 func (w *walk) allows(id uint32) bool {
+	if w.accepts != nil {
+		return w.accepts(id)
+	}
 	if w.filter == nil {
 		return true
 	}
