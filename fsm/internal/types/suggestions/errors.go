@@ -1,0 +1,19 @@
+package suggestions
+
+// The errors for clients. As in Redis, most do not begin with an error code such as ERR.
+const (
+	// FT.SUGADD
+	errScore     = "ERR invalid score"
+	errNaN       = "ERR resulting score is not a number (NaN)"
+	errNoPayload = "Invalid payload: Expected an argument, but none provided"
+
+	// FT.SUGGET
+	errPrefixBytes      = "Invalid query length"
+	errPrefixCharacters = "Invalid query"
+	errNoMax            = "MAX: Expected an argument, but none provided"
+	errMaxType          = "MAX: Could not convert argument to expected type"
+	errMaxRange         = "MAX: Value is outside acceptable bounds"
+)
+
+func errAddOption(option string) string { return "Unknown argument `" + option + "`" }
+func errGetOption(option string) string { return "Unrecognized argument: " + option }
