@@ -42,6 +42,7 @@ func parseMerge(ctx *call.Context) (req mergeRequest, problem string) {
 	return req, problem
 }
 
+// mergeCommand checks the arguments before it looks at the destination, because an invalid numkeys declares no keys.
 func mergeCommand(ctx *call.Context) {
 	req, problem := parseMerge(ctx)
 	if problem != "" {
@@ -84,7 +85,8 @@ func mergeCommand(ctx *call.Context) {
 		oldBytes = old.Bytes()
 	}
 	ctx.SpendGrowth(int(oldBytes), int(result.Bytes()))
-	if !mergeInputs(ctx, result, inputs) {
+	ok = mergeInputs(ctx, result, inputs)
+	if !ok {
 		ctx.Out.Error(errOverflow)
 		return
 	}
@@ -120,7 +122,8 @@ func mergeInputs(ctx *call.Context, result *digest, inputs []*digest) (ok bool) 
 		spendAdding(ctx, result, len(s))
 		ctx.Spend(workCompress * int64(result.Len()))
 		ctx.GrowWorkingMemory(0, centroidBytes*int64(min(result.Len()+len(s), result.capacity())))
-		if !result.merge(ctx.DB.Memory(), s) {
+		ok = result.merge(ctx.DB.Memory(), s)
+		if !ok {
 			return false
 		}
 	}

@@ -145,13 +145,15 @@ func trimmedMeanCommand(ctx *call.Context) {
 }
 
 func minCommand(ctx *call.Context) {
-	if d, ok := lookup(ctx); ok {
+	d, ok := lookup(ctx)
+	if ok {
 		answerDouble(ctx, d.min())
 	}
 }
 
 func maxCommand(ctx *call.Context) {
-	if d, ok := lookup(ctx); ok {
+	d, ok := lookup(ctx)
+	if ok {
 		answerDouble(ctx, d.max())
 	}
 }

@@ -93,7 +93,8 @@ func addCommand(ctx *call.Context) {
 		return
 	}
 	spendAdding(ctx, d, len(values))
-	if !d.addAll(ctx.DB.Memory(), values) {
+	ok = d.addAll(ctx.DB.Memory(), values)
+	if !ok {
 		ctx.Out.Error(errOverflow)
 		return
 	}

@@ -97,7 +97,8 @@ func (d *digest) addAll(m *value.Memory, values []float64) bool {
 		target = d.copyTo(m) // because a compression may fail to free a place
 	}
 	for _, v := range values {
-		if !target.add(m, centroid{v, 1}) {
+		ok := target.add(m, centroid{v, 1})
+		if !ok {
 			return false
 		}
 	}
@@ -111,7 +112,8 @@ func (d *digest) addAll(m *value.Memory, values []float64) bool {
 // merge adds the centroids of a summary, and compresses the digest. If it returns false, as add does, the digest must be discarded.
 func (d *digest) merge(m *value.Memory, s summary) bool {
 	for _, c := range s {
-		if !d.add(m, c.centroid) {
+		ok := d.add(m, c.centroid)
+		if !ok {
 			return false
 		}
 	}

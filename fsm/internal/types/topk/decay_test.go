@@ -31,7 +31,10 @@ func TestDecayMatchesSingleAttempts(t *testing.T) {
 	for _, c := range []struct {
 		d               decay
 		count, attempts uint32
-	}{{0.9, 1, 1}, {0.9, 7, 1}, {0.9, 5, 0}, {0.9, 10, 20}, {0.9, 40, 700}, {0.5, 8, 500}, {0.999, 300, 340}, {1, 5, 5}, {1, 5, 4}, {1, 5, 9}} {
+	}{
+		{0.9, 1, 1}, {0.9, 7, 1}, {0.9, 5, 0}, {0.9, 10, 20}, {0.9, 40, 700}, {0.5, 8, 500}, {0.999, 300, 340},
+		{1, 5, 5}, {1, 5, 4}, {1, 5, 9},
+	} {
 		// The index of a result is the new owner's count, or minus the old owner's count, plus c.count.
 		difference := make([]int, c.count+c.attempts+1)
 		index := func(result uint32, takenOver bool) uint32 {

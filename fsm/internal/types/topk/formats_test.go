@@ -128,8 +128,11 @@ func checkUsable(t *testing.T, s *sketch) {
 		s.count(numbered(i))
 	}
 	again, ok := loadPayload(payloadOf(s))
-	if !ok || !bytes.Equal(payloadOf(again), payloadOf(s)) || again.Bytes() != s.Bytes() || !slices.Equal(again.top.sorted(), s.top.sorted()) {
+	if !ok || !bytes.Equal(payloadOf(again), payloadOf(s)) {
 		t.Fatal("the payload cannot be loaded")
+	}
+	if again.Bytes() != s.Bytes() || !slices.Equal(again.top.sorted(), s.top.sorted()) {
+		t.Fatal("the loaded sketch has another size, or other items")
 	}
 }
 
@@ -168,7 +171,9 @@ func TestBytesOfPieces(t *testing.T) {
 	s.top.set(1, slot{"ab", 7, 3})
 	s.collisions = 9
 	pieces := s.Cut()
-	for _, want := range []string{"\x02\x01\x01\x00\x00\x00\x00\x00\x00\xe0\x3f\x09", "b\x00\x08\x07\x00\x00\x00\x03\x00\x00\x00", "s\x01\x07\x03\x02ab"} {
+	for _, want := range []string{
+		"\x02\x01\x01\x00\x00\x00\x00\x00\x00\xe0\x3f\x09", "b\x00\x08\x07\x00\x00\x00\x03\x00\x00\x00", "s\x01\x07\x03\x02ab",
+	} {
 		if got, _, _ := pieces.Next(nil, 8); string(got) != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

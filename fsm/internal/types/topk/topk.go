@@ -7,7 +7,7 @@
 // match RedisBloom, so a sketch can move between the two servers.
 //
 // The random numbers for decay come from a counter in the sketch, not from the entry. So a command is its own effect: it gives the same
-// result on every copy of the sketch, whether that is on another node, in the target of a slot move, or in a cluster that follows this one.
+// result on every copy of the sketch, whether that is on another node, in the target of a slot move, or rebuilt from the change feed.
 //
 //   - sketch.go, heap.go and decay.go implement the value. They know nothing of keys and replies.
 //   - rdb.go and pieces.go implement the formats.
@@ -65,7 +65,8 @@ func commands() []*command.Spec {
 		{Name: "topk.count", Usage: "key item [item ...]", Since: "8.0.0", Complexity: manyItems,
 			Summary: "Estimate the counts of items", Flags: command.ReadOnly, Keys: readKey, Handler: call.Handler(countCommand)},
 		{Name: "topk.list", Usage: "key [WITHCOUNT]", Since: "8.0.0", Complexity: "O(K log K) for K top items",
-			Summary: "Return the top items, the most frequent first", Flags: command.ReadOnly, Keys: readKey, Handler: call.Handler(listCommand)},
+			Summary: "Return the top items, the most frequent first", Flags: command.ReadOnly, Keys: readKey,
+			Handler: call.Handler(listCommand)},
 		{Name: "topk.info", Usage: "key", Since: "8.0.0", Complexity: "O(1)",
 			Summary: "Describe a top-k sketch", Flags: command.ReadOnly | command.Fast, Keys: readKey, Handler: call.Handler(infoCommand)},
 	}
