@@ -35,7 +35,7 @@ func IndexHooksOf(spec *command.Spec) *IndexHooks { return search.HooksOf(spec) 
 func IsIndexBusy(problem string) bool { return search.IsBusy(problem) }
 
 // Merge writes the reply to a command with command.JoinByCommand, such as FT.SEARCH, in a sharded cluster. parts are the partial results of
-// the groups, and must cover each slot exactly once.
+// the groups, and must cover each slot exactly once. They must be those of the last round; see IndexHooks.NextRound.
 func (m *Machine) Merge(spec *command.Spec, args, parts [][]byte, out reply.Sink) {
 	search.Merge(m.core(), spec, args, parts, out)
 }

@@ -165,7 +165,7 @@ func (e *episode) searchAllGroups() {
 	if !root.machine.HasLevel(fsm.LevelModules) {
 		return
 	}
-	query := e.expand(e.oneOf("FT.SEARCH <index> *", "FT.AGGREGATE <index> * LOAD *", "FT.INFO <index>"))
+	query := e.expand(e.oneOf("FT.SEARCH <index> * SCORER DISMAX", "FT.AGGREGATE <index> * LOAD *", "FT.INFO <index>")) // one round each
 	var parts [][]byte
 	for _, n := range e.nodes {
 		part, ok := n.readString(fsm.Call{Spec: query.spec, Args: query.args, Partial: true, User: "default"})

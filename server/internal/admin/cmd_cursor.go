@@ -34,7 +34,11 @@ func cursorRead(caller session.Caller, args [][]byte, out reply.Sink) {
 	switch {
 	case !isID:
 		out.Error(errs.CursorID)
-	case !valid || count < 0:
+	case len(args) == 6 && !command.IsWord(args[4], "COUNT"):
+		out.Error(errs.CursorArgument(args[4]))
+	case len(args) == 6 && (!valid || count < 0):
+		out.Error(errs.CursorCount(args[5]))
+	case !valid:
 		out.Error(errs.Syntax)
 	default:
 		store.Read(owner, id, int(count), caller.Out())

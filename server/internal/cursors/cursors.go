@@ -123,6 +123,9 @@ func (s *Store) next(owner Owner, id int64, count, protocol int) (page result, n
 		c.count = count
 	}
 	page = c.cut(c.count)
+	if page.left == 0 {
+		page = page.withoutTotal()
+	}
 	if page.left < c.count {
 		s.remove(id)
 		return page, 0, ""

@@ -49,10 +49,14 @@ func TestPages(t *testing.T) {
 func TestFullPageIsNeverTheLast(t *testing.T) {
 	var s Store
 	_, id := open(&s, 2, "*3 :2 +a +b")
-	for _, want := range []string{fmt.Sprint("*2 *2 :2 +b :", id), "*2 *1 :2 :0"} {
+	for _, want := range []string{fmt.Sprint("*2 *2 :2 +b :", id), "*2 *1 :0 :0"} {
 		if got := read(&s, Owner{}, 2, id, 0); got != string(encode(want)) {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+	_, id = open(&s, 3, "%3 +results *1 +a +total_results :1 +warning *0")
+	if got := read(&s, Owner{}, 3, id, 0); got != string(encode("*2 %3 +results *0 +total_results :0 +warning *0 :0")) {
+		t.Errorf("the empty page of RESP3 is %q", got)
 	}
 	if _, id = open(&s, 2, "*2 :1 +a"); !s.Delete(Owner{}, id) {
 		t.Error("a full first page has no cursor")

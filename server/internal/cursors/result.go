@@ -2,6 +2,7 @@ package cursors
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"github.com/redraftdb/redraft/server/internal/output"
@@ -51,6 +52,18 @@ func (r *result) cut(count int) (page result) {
 	r.rows = r.rows[size:]
 	r.left -= page.left
 	return page
+}
+
+// withoutTotal returns r with 0 as its number of rows. That is what Redis reports on the empty page that ends a cursor.
+func (r result) withoutTotal() result {
+	const name = "total_results\r\n"
+	before, rest, isMap := bytes.Cut(r.after, []byte(name))
+	if isMap {
+		r.after = slices.Concat(before, []byte(name+":0\r\n"), rest[resp.ReplyLen(rest):])
+	} else if r.before[0] == ':' {
+		r.before = []byte(":0\r\n")
+	}
+	return r
 }
 
 // write writes the result as a page, followed by the cursor ID for the next page, which is 0 after the last page.

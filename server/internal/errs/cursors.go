@@ -1,6 +1,9 @@
 package errs
 
-import "strconv"
+import (
+	"fmt"
+	"strconv"
+)
 
 // Errors of FT.CURSOR. The first two are the same as in RediSearch.
 const (
@@ -10,6 +13,12 @@ const (
 	CursorRights   = "NOPERM The user has lost permissions since the cursor was opened"
 	CursorsFull    = "ERR This node has no room for the cursor: it keeps 10,000 of them, with 256 MB of rows"
 )
+
+// CursorArgument is RediSearch's error for an unknown option of FT.CURSOR READ.
+func CursorArgument(arg []byte) string { return fmt.Sprintf("Unknown argument `%.128s`", arg) }
+
+// CursorCount is RediSearch's error for an invalid COUNT of FT.CURSOR READ.
+func CursorCount(arg []byte) string { return fmt.Sprintf("Bad value for COUNT: `%.128s`", arg) }
 
 // CursorsOfIndex is RediSearch's error for a cursor that would exceed search-index-cursor-limit.
 func CursorsOfIndex(limit int) string {

@@ -35,19 +35,52 @@ func onIndex(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	}
 }
 
-// joinByCommand merges the pieces of a query.
+// joinByCommand merges the pieces of a query. If the groups need figures from each other first, such as the statistics on which scores
+// depend, it runs further rounds. The pieces of each round must cover each slot exactly once, or the query starts again.
 func (f fanOut) joinByCommand(out *output.Buffer) {
 	c, call := f.client, f.call
-	var pieces [][]byte
-	for i := range call.gathering.found {
-		piece, _ := output.BulkIn(call.gathering.found[i].reply)
-		pieces = append(pieces, piece)
+	pieces, complete, problem := f.finalPieces()
+	if problem != "" {
+		call.failOrWait(problem, out)
+		return
+	}
+	if !complete {
+		out.RefuseSlot()
+		return
 	}
 	merged := c.newOutput()
 	c.node.Machine.Merge(call.Spec, call.Args, pieces, merged)
 	out.Overflowed = merged.Overflowed
 	if !out.Overflowed {
 		c.answerFromIndex(call, merged.Buf, out)
+	}
+}
+
+// finalPieces returns the pieces of the last round of a query, whose first round is complete. It reports whether all further rounds were
+// complete too, or returns an error text.
+func (f fanOut) finalPieces() (pieces [][]byte, complete bool, problem string) {
+	args, round := f.call.Args, f.call.gathering
+	for {
+		pieces = nil
+		for i := range round.found {
+			piece, _ := output.BulkIn(round.found[i].reply)
+			pieces = append(pieces, piece)
+		}
+		next := f.call.IndexHooks.NextRound
+		if next == nil {
+			return pieces, true, ""
+		}
+		args, problem = next(args, pieces)
+		if args == nil {
+			return pieces, true, problem
+		}
+		again := *f.call
+		again.Args = args
+		round = new(gathering)
+		complete, problem = round.ask(fanOut{client: f.client, call: &again})
+		if !complete {
+			return nil, false, problem
+		}
 	}
 }
 

@@ -213,14 +213,17 @@ func merged(words []string, groups ...*machinetest.Log) string {
 	spec, args := groups[0].Parse(words)
 	var parts [][]byte
 	var out reply.Recorder
-	for _, l := range groups {
-		l.M.Read(0, 1, []fsm.Call{{Spec: spec, Args: args, Out: &out, Partial: true}})
-		part, err := strconv.Unquote(strings.TrimSpace(out.String()))
-		if err != nil {
-			l.T.Fatalf("%q: %s", words, &out)
+	for round := args; round != nil; round, _ = fsm.IndexHooksOf(spec).NextRound(round, parts) {
+		parts = nil
+		for _, l := range groups {
+			l.M.Read(0, 1, []fsm.Call{{Spec: spec, Args: round, Out: &out, Partial: true}})
+			part, err := strconv.Unquote(strings.TrimSpace(out.String()))
+			if err != nil {
+				l.T.Fatalf("%q: %s", words, &out)
+			}
+			parts = append(parts, []byte(part))
+			out.Reset()
 		}
-		parts = append(parts, []byte(part))
-		out.Reset()
 	}
 	groups[0].M.Merge(spec, args, parts, &out)
 	return out.String()

@@ -28,7 +28,8 @@ func TestSearchTimeout(t *testing.T) {
 		for _, enough := range []string{"0", "1000", "9223372036854775807"} {
 			l.Says("*", query+" TIMEOUT "+enough)
 		}
-		spec, args := l.Parse(strings.Fields(query + " TIMEOUT 1"))
+		// With DISMAX, a group needs no statistics, and so searches in its first round.
+		spec, args := l.Parse(strings.Fields(strings.Replace(query, "many", "many SCORER DISMAX", 1) + " TIMEOUT 1"))
 		for _, partial := range []bool{false, true} {
 			var out reply.Recorder
 			l.M.Read(0, 1, []fsm.Call{{Spec: spec, Args: args, Out: &out, Partial: partial}})

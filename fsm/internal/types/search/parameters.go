@@ -66,7 +66,7 @@ func effectiveParameters() []*parameter.Spec {
 			Help: "the length of the shortest word that is indexed with its stem"},
 		{Name: paramMinPhonetic, Kind: parameter.Int, Default: "3", Min: 1, Max: math.MaxInt64,
 			Help: "the length of the shortest word that a PHONETIC field indexes by its sound"},
-		{Name: paramValueGap, Kind: parameter.Int, Default: "100", Min: 1, Max: math.MaxUint32,
+		{Name: paramValueGap, Kind: parameter.Int, Default: "100", Max: math.MaxUint32,
 			Help: "the distance in words between the values of a JSON array in a TEXT field"},
 		{Name: "search-cursor-max-idle", Kind: parameter.Int, Default: "300000", Min: 1, Max: math.MaxInt64, Usage: "ms",
 			Help: "the default and the maximum of a cursor's MAXIDLE; more than a day counts as a day"},

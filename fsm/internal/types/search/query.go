@@ -26,7 +26,7 @@ func queryCommands() []*command.Spec {
 			Usage:   "index:string [2] SEARCH query option [option ...]",
 			Summary: "Combine the rankings of a text query and a vector query", Complexity: "O(N) for N matching documents"}),
 		reader{Command: request.Profile, missing: errNoIndex}.declare(command.Spec{Name: "ft.profile",
-			Usage:   "index:string <SEARCH | AGGREGATE> [LIMITED] QUERY query [option [option ...]]",
+			Usage:   "index:string <SEARCH | AGGREGATE | HYBRID> [LIMITED] QUERY query [option [option ...]]",
 			Summary: "Run a query, and report what each group has done for it", Complexity: "O(N) for N matching documents",
 			Differs: "It reports matches, rows and work instead of times and iterators."}),
 		reader{Command: request.SpellCheck, missing: errNoIndex}.declare(command.Spec{Name: "ft.spellcheck", Usage: usage,
@@ -68,7 +68,7 @@ func (r reader) declare(s command.Spec) *command.Spec {
 	s.Flags = command.ReadOnly
 	s.Handler = call.Handler(r.handle)
 	s.Spread = command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinByCommand}
-	s.Hooks = &call.IndexHooks{AllKeys: call.InDatabase0, Merge: r.merge, Cursor: r.cursor}
+	s.Hooks = &call.IndexHooks{AllKeys: call.InDatabase0, Merge: r.merge, NextRound: nextRound, Cursor: r.cursor}
 	return &s
 }
 
@@ -109,17 +109,39 @@ func (s revisionSink) Bulk(result []byte) {
 	s.Sink.Bulk(append(binary.AppendUvarint(nil, s.revision), result...))
 }
 
+// cutRevisions returns partial results without their revisions. ok is false if those differ.
+func cutRevisions(results [][]byte) (rest [][]byte, ok bool) {
+	firstRevision, _ := binary.Uvarint(results[0])
+	for _, result := range results {
+		revision, n := binary.Uvarint(result)
+		if n <= 0 || revision != firstRevision {
+			return nil, false
+		}
+		rest = append(rest, result[n:])
+	}
+	return rest, true
+}
+
+// nextRound is the call.IndexHooks.NextRound of all readers.
+func nextRound(args, results [][]byte) (next [][]byte, problem string) {
+	results, ok := cutRevisions(results)
+	if !ok {
+		return nil, ErrChanging
+	}
+	next, err := request.NextRound(args, results)
+	if err != nil {
+		return nil, err.Error()
+	}
+	return next, ""
+}
+
 // merge combines the groups' partial results into one reply, provided that all have the same revision. It is the command's
 // call.IndexHooks.Merge.
 func (r reader) merge(args, results [][]byte, out reply.Sink, work int64) {
-	firstRevision, _ := binary.Uvarint(results[0])
-	for i, result := range results {
-		revision, n := binary.Uvarint(result)
-		if n <= 0 || revision != firstRevision {
-			out.Error(ErrChanging)
-			return
-		}
-		results[i] = result[n:]
+	results, ok := cutRevisions(results)
+	if !ok {
+		out.Error(ErrChanging)
+		return
 	}
 	m := call.Meter{Budget: work}
 	defer func() {

@@ -30,7 +30,8 @@ type Value struct {
 
 type list struct {
 	elements []Value
-	size     int // sum of the elements' sizes
+	size     int     // sum of the elements' sizes
+	shown    *string // see ShownAs, which also uses a list for values of other kinds
 }
 
 // ValueSize is the memory that is counted for a Value without its text and elements, in bytes.
@@ -65,6 +66,22 @@ func Bool(b bool) Value {
 		return Number(1)
 	}
 	return Number(0)
+}
+
+// ShownAs returns a value that behaves like v, but that a reply shows as text. v must not be a list.
+func (v Value) ShownAs(text string) Value {
+	v.list = &list{size: ValueSize + len(v.text) + len(text), shown: &text}
+	return v
+}
+
+// Shown returns the text that ShownAs has set, if any, and v without it.
+func (v Value) Shown() (plain Value, text string, ok bool) {
+	if v.list == nil || v.list.shown == nil {
+		return v, "", false
+	}
+	text = *v.list.shown
+	v.list = nil
+	return v, text, true
 }
 
 // Kind returns the type of v.

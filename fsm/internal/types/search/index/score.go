@@ -3,10 +3,7 @@ package index
 import (
 	"cmp"
 	"math"
-	"math/bits"
 	"slices"
-
-	"github.com/RoaringBitmap/roaring/v2"
 
 	"github.com/redraftdb/redraft/fsm/elementary"
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -59,16 +56,26 @@ const defaultTanhFactor = 4
 type scoring struct {
 	*view
 	SearchOptions
+	total         float64 // the number of documents
 	averageLength float64
+	level         uint64             // the feature level
 	idfs          map[string]float64 // by term
 }
 
 func newScoring(v *view, o SearchOptions) *scoring {
 	o.TanhFactor = cmp.Or(o.TanhFactor, defaultTanhFactor)
-	return &scoring{v, o, float64(v.documents.length) / float64(max(v.Len(), 1)), map[string]float64{}}
+	total, length := float64(v.Len()), float64(v.documents.length)
+	if o.Statistics != nil {
+		total, length = float64(o.Statistics.documents), float64(o.Statistics.length)
+	}
+	return &scoring{view: v, SearchOptions: o, total: total, averageLength: length / max(total, 1), idfs: map[string]float64{}}
 }
 
 func (s *scoring) score(root *match, c candidate) (score float64) {
+	isTFIDF := s.Scorer == TFIDF || s.Scorer == TFIDFDocNorm
+	if isTFIDF && c.rec.length == 0 && s.level >= call.LevelProduction { // there is nothing to divide by
+		return 0
+	}
 	docScore := float64(c.rec.score)
 	switch s.Scorer {
 	case BM25Std, BM25StdNorm:
@@ -101,13 +108,19 @@ func (s *scoring) normalize(hits []Hit) {
 	if s.Scorer != BM25StdNorm {
 		return
 	}
-	best := 0.0
 	for _, h := range hits {
-		best = max(best, h.Score)
+		s.BestScore = max(s.BestScore, h.Score)
 	}
-	for i := 0; i < len(hits) && best > 0; i++ {
-		hits[i].Score /= best
+	for i := range hits {
+		hits[i].Score = s.normalized(hits[i].Score)
 	}
+}
+
+func (s *scoring) normalized(score float64) float64 {
+	if s.BestScore == 0 {
+		return score
+	}
+	return score / s.BestScore
 }
 
 // sum returns what a query node and its descendants contribute to a document's score.
@@ -169,19 +182,28 @@ func (s *scoring) idf(term string) float64 {
 	if ok {
 		return idf
 	}
-	docs := roaring.New()
-	for _, f := range s.texts {
-		s.addBlocks(docs, s.columns[f.Position].terms.Between(term, term))
-	}
-	total := float64(s.Len())
-	withTerm := float64(docs.GetCardinality())
-	if s.Scorer.isStandardBM25() {
+	withTerm := float64(s.documentsWith(term))
+	total := max(s.total, withTerm) // the statistics may be older than the term
+	switch {
+	case s.Scorer.isStandardBM25() && s.level >= call.LevelProduction: // Redis divides in single precision, which shows in the scores
+		idf = elementary.Log(float64(1 + (float32(total-withTerm)+0.5)/(float32(withTerm)+0.5)))
+	case s.Scorer.isStandardBM25():
 		idf = elementary.Log(1 + (total-withTerm+0.5)/(withTerm+0.5))
-	} else {
+	default:
 		idf = math.Logb(1 + (total+1)/withTerm)
 	}
 	s.idfs[term] = idf
 	return idf
+}
+
+func (s *scoring) documentsWith(term string) uint64 {
+	if s.Statistics != nil {
+		s.meter.Spend(workSeek(len(term)))
+		if n, ok := s.Statistics.count(term); ok {
+			return n
+		}
+	}
+	return s.withTerm(term).GetCardinality()
 }
 
 func (s *scoring) hamming(payload string) float64 {
@@ -189,11 +211,7 @@ func (s *scoring) hamming(payload string) float64 {
 		return 0
 	}
 	s.meter.Spend(int64(len(payload) / call.DigitsPerUnit))
-	distance := 0
-	for i, b := range s.Payload {
-		distance += bits.OnesCount8(b ^ payload[i])
-	}
-	return 1 / float64(1+distance)
+	return 1 / float64(1+differingBits(s.Payload, payload))
 }
 
 // frequency returns how often a term occurs in the document's TEXT fields, weighted by field.

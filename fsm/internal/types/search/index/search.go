@@ -25,6 +25,10 @@ type SearchOptions struct {
 	Best       int      // if not 0, Search may leave out each document that has a lower score than this many others
 	Payload    []byte   // what Hamming compares with
 	InKeys     [][]byte // nil for all keys
+
+	Statistics *Statistics // those of all groups; nil for those of this index
+	BestScore  float64     // what BM25StdNorm divides by, unless a hit has a higher score
+	Explainer  *Explainer  // if not nil, Search fills it in
 }
 
 // A Hit is a document that matches a query.
@@ -38,6 +42,12 @@ type Hit struct {
 
 // Payload returns the value of the document's PAYLOAD_FIELD, unless that is missing or empty.
 func (h Hit) Payload() (payload string, ok bool) { return h.record.payload, h.record.payload != "" }
+
+// ID returns the number of the document with the given key, which must be in the index. The numbers start at 1.
+func (x *Index) ID(key string) uint32 {
+	id, _ := x.documents.find(key)
+	return id + 1
+}
 
 // SortValue returns the first value that a hit has in a field, in the form used for sorting. The index keeps this value for
 // SORTABLE and NUMERIC fields. If kept is false, the caller has to read the key.
@@ -59,15 +69,14 @@ func (x *Index) SortValue(h Hit, f *schema.Field) (v expr.Value, kept bool) {
 type search struct {
 	*view
 	distances []map[uint32]float64 // for each of Query.Distances, by id
+	level     uint64               // the feature level
 }
 
 // Search returns the documents that match a query, in an order that is the same on all nodes. total also counts those that o.Best lets it
 // leave out. The query must have been parsed with the current definition, and ctx.DB must be the database of the index. Hidden and expired
 // documents are left out before a KNN clause picks the nearest ones. An error's text is the complete reply to the client.
 func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits []Hit, total int, err error) {
-	s := &search{view: x.view(ctx), distances: make([]map[uint32]float64, len(q.Distances()))}
-	s.memory = quota.Quota{Limit: MaxMemory, Exceeded: errMaxMemory}
-	s.memory.OnPeak = func(from, to int64) { ctx.GrowWorkingMemory(from, to) }
+	s := x.newSearch(ctx, q)
 	err = quota.Run(func() {
 		root, docs := s.find(q, s.keys(o.InKeys))
 		hits = s.hits(root, docs, o)
@@ -76,11 +85,19 @@ func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits
 	return hits, total, err
 }
 
+func (x *Index) newSearch(ctx *call.Context, q *query.Query) *search {
+	s := &search{view: x.view(ctx), distances: make([]map[uint32]float64, len(q.Distances())), level: ctx.State.Level}
+	s.memory = quota.Quota{Limit: MaxMemory, Exceeded: errMaxMemory}
+	s.memory.OnPeak = func(from, to int64) { ctx.GrowWorkingMemory(from, to) }
+	return s
+}
+
 func (s *search) hits(root *match, docs *roaring.Bitmap, o SearchOptions) (hits []Hit) {
 	const perHit, perDistance = 56, 8
 	s.meter.Spend(int64(docs.GetCardinality()) * call.WorkVisit * int64(2+len(s.distances)))
 	s.noteUnlimitedMemory(int64(docs.GetCardinality()) * int64(perHit+perDistance*len(s.distances)))
 	scoring := newScoring(s.view, o)
+	scoring.level = s.level
 	var b *bounds
 	if s.takesShortcuts && o.Scores && o.Best > 0 {
 		b = newBounds(scoring, root, docs)
@@ -91,6 +108,9 @@ func (s *search) hits(root *match, docs *roaring.Bitmap, o SearchOptions) (hits 
 		hits = s.allHits(root, docs, scoring)
 	}
 	scoring.normalize(hits)
+	if o.Explainer != nil {
+		*o.Explainer = Explainer{scoring, root}
+	}
 	return hits
 }
 

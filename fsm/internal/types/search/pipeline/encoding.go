@@ -38,7 +38,13 @@ func appendFloat(dst []byte, f float64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(f))
 }
 
+// shownMark precedes the text that a reply shows instead of the value that follows it. No expr.Kind has this number.
+const shownMark = 5
+
 func appendValue(dst []byte, v expr.Value) []byte {
+	if _, text, ok := v.Shown(); ok {
+		dst = wire.AppendBytes(append(dst, shownMark), text)
+	}
 	dst = append(dst, byte(v.Kind()))
 	switch v.Kind() {
 	case expr.KindNumber:
@@ -110,19 +116,29 @@ func (d *decoder) values(n uint64, allowLists bool) []expr.Value {
 	}
 	values := make([]expr.Value, n)
 	for i := range values {
-		kind := expr.Kind(d.Byte())
-		switch {
-		case kind == expr.KindNull:
-			values[i] = expr.Null()
-		case kind == expr.KindNumber:
-			values[i] = expr.Number(math.Float64frombits(d.Uint64()))
-		case kind == expr.KindString:
-			values[i] = expr.String(d.text())
-		case kind == expr.KindList && allowLists:
-			values[i] = expr.List(d.values(d.Uvarint(), false))
-		default:
-			d.check(kind == expr.KindMissing)
+		kind := d.Byte()
+		if kind == shownMark && d.reserve(expr.ValueSize) {
+			text := d.text()
+			values[i] = d.value(expr.Kind(d.Byte()), false).ShownAs(text)
+		} else {
+			values[i] = d.value(expr.Kind(kind), allowLists)
 		}
 	}
 	return values
+}
+
+// value reads what follows the kind of a value.
+func (d *decoder) value(kind expr.Kind, allowLists bool) expr.Value {
+	switch {
+	case kind == expr.KindNull:
+		return expr.Null()
+	case kind == expr.KindNumber:
+		return expr.Number(math.Float64frombits(d.Uint64()))
+	case kind == expr.KindString:
+		return expr.String(d.text())
+	case kind == expr.KindList && allowLists:
+		return expr.List(d.values(d.Uvarint(), false))
+	}
+	d.check(kind == expr.KindMissing)
+	return expr.Value{}
 }

@@ -96,6 +96,7 @@ func (p *partition) addToGroup(r *Row) error {
 // appendIdentity appends an encoding of values for use as a map key. Equal values have the same encoding.
 func appendIdentity(dst []byte, values ...expr.Value) []byte {
 	for _, v := range values {
+		v, _, _ = v.Shown()
 		isZero := v.Kind() == expr.KindNumber && !v.IsTrue()
 		if isZero {
 			v = expr.Number(0) // 0 and -0 are equal, but would be encoded differently

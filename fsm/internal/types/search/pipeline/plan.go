@@ -30,14 +30,16 @@ type Origin uint8
 
 // The origins. Their numeric values are sent between nodes, so they must not change.
 const (
-	Computed  Origin = iota // a stage sets it
-	Loaded                  // LOAD or RETURN names its Path
-	Implied                 // a sort or a GROUPBY names it, although it was not loaded
-	Operand                 // an expression names it, although it was not loaded
-	Content                 // all fields of the document: a list of alternating names and values
-	Distances               // all distances that the query yields, in the same form
-	Score                   // the document's score
-	Payload                 // the document's payload
+	Computed    Origin = iota // a stage sets it
+	Loaded                    // LOAD or RETURN names its Path
+	Implied                   // a sort or a GROUPBY names it, although it was not loaded
+	Operand                   // an expression names it, although it was not loaded
+	Content                   // all fields of the document: a list of alternating names and values
+	Distances                 // all distances that the query yields, in the same form
+	Score                     // the document's score
+	Payload                   // the document's payload
+	Explanation               // how the score was calculated
+	ID                        // the document's number in the index
 )
 
 // A Column describes one value of each row.
@@ -64,8 +66,8 @@ func newLayout() *layout { return &layout{positions: map[string]int{}} }
 type Plan struct {
 	input, output *layout // the same if there is no GROUPBY
 	stages        []stage
-	window        *window           // the last sort or limit after the last GROUPBY, or nil
-	origins       [Payload + 1]bool // the origins that Add has seen
+	window        *window      // the last sort or limit after the last GROUPBY, or nil
+	origins       [ID + 1]bool // the origins that Add has seen
 	err           error
 }
 
@@ -101,6 +103,14 @@ func (p *Plan) Reads(o Origin) bool { return p.origins[o] }
 
 // Limited reports whether a sort or a limit follows the last GROUPBY stage.
 func (p *Plan) Limited() bool { return p.window != nil }
+
+// SortKeys returns the keys of the last sort or limit after the last GROUPBY stage, or nil if that is not a sort.
+func (p *Plan) SortKeys() []SortKey {
+	if p.window == nil {
+		return nil
+	}
+	return p.window.keys
+}
 
 // Grouped reports whether the plan has a GROUPBY stage.
 func (p *Plan) Grouped() bool { return p.input != p.output }

@@ -54,7 +54,8 @@ func (f *formula) runOne(r Row, b *Budget) (keep bool, err error) {
 	b.Spend(int64(len(f.operands)))
 	f.scratch = f.scratch[:0]
 	for _, column := range f.operands {
-		f.scratch = append(f.scratch, r.Values[column])
+		operand, _, _ := r.Values[column].Shown()
+		f.scratch = append(f.scratch, operand)
 	}
 	v, err := f.expr.Eval(f.scratch, b)
 	if err != nil || f.filters {

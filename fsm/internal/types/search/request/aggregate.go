@@ -22,7 +22,8 @@ const (
 type aggregate struct {
 	retrieval
 	cursor  *cursor // nil without WITHCURSOR
-	maxRows int     // limits the rows of the reply
+	items   rowItems
+	maxRows int // limits the rows of the reply
 }
 
 type cursor struct{ rows, maxIdleMS int }
@@ -54,10 +55,13 @@ func (s Settings) cursorOf(args [][]byte) *cursor {
 }
 
 func parseAggregate(a *arguments) *aggregate {
-	g := &aggregate{retrieval: newRetrieval(a), maxRows: math.MaxInt}
+	g := &aggregate{retrieval: newRetrieval(a), items: newRowItems(), maxRows: math.MaxInt}
 	g.plan.Add(pipeline.Column{Origin: pipeline.Distances})
 	for a.more() {
 		keyword := a.keyword()
+		if a.settings.production() && g.items.parse(keyword, a) {
+			continue
+		}
 		switch keyword {
 		case "ADDSCORES":
 			g.plan.Add(pipeline.Column{Name: scoreProperty, Origin: pipeline.Score})
@@ -72,11 +76,27 @@ func parseAggregate(a *arguments) *aggregate {
 		}
 		a.fail(g.plan.Err())
 	}
+	g.planItems(a)
 	g.restrict(a.settings, a.settings.AggregateResults)
 	if a.settings.production() && g.cursor == nil {
 		g.maxRows = a.settings.AggregateResults
 	}
 	return g
+}
+
+// planItems adds the columns for the options that FT.AGGREGATE shares with FT.SEARCH.
+func (g *aggregate) planItems(a *arguments) {
+	if g.cursor != nil && g.items != newRowItems() { // in RESP2, a cursor takes each item for a row
+		a.fail(errCursorItems)
+	}
+	g.items.plan(&g.retrieval, a)
+	if g.items.scores && !g.plan.Grouped() {
+		g.items.score = g.plan.Add(pipeline.Column{Origin: pipeline.Score})
+	}
+	if keys := g.plan.SortKeys(); keys != nil {
+		g.items.sortKey = keys[0].Column
+	}
+	a.fail(g.plan.Err())
 }
 
 func parseCursor(a *arguments) *cursor {
@@ -118,6 +138,9 @@ func (r *retrieval) parseLoad(a *arguments) {
 	case r.plan.Grouped():
 		a.fail(errLateLoad)
 	case !a.accept("*"):
+		if _, ok := a.peekCount(); !ok && a.more() && a.settings.production() {
+			a.fail(errLoadCount)
+		}
 		r.parseColumns("LOAD", "@", a)
 	case !r.plan.Reads(pipeline.Content):
 		r.plan.Add(pipeline.Column{Origin: pipeline.Content})
@@ -161,13 +184,25 @@ func (r *retrieval) parseGroup(a *arguments) {
 	}
 	var reductions []pipeline.Reduction
 	for a.accept("REDUCE") {
-		reduction := pipeline.Reduction{Function: a.next("REDUCE"), Args: a.names("REDUCE")}
-		if a.accept("AS") {
-			reduction.As = a.next("AS")
-		}
-		reductions = append(reductions, reduction)
+		reductions = append(reductions, parseReduction(a))
 	}
 	r.plan.Group(properties, reductions)
+}
+
+func parseReduction(a *arguments) pipeline.Reduction {
+	r := pipeline.Reduction{Function: a.next("REDUCE")}
+	option := "REDUCE"
+	if a.settings.production() {
+		option = r.Function
+	}
+	r.Args = a.names(option)
+	if keywordOf(r.Function) == "COUNT" && len(r.Args) > 0 && a.settings.production() {
+		a.fail(errCountReducer)
+	}
+	if a.accept("AS") {
+		r.As = a.next("AS")
+	}
+	return r
 }
 
 func (r *retrieval) parseSort(a *arguments) {
@@ -175,7 +210,7 @@ func (r *retrieval) parseSort(a *arguments) {
 	a.within("SORTBY", func(a *arguments) {
 		name, ok := strings.CutPrefix(a.next("SORTBY"), "@")
 		if !ok {
-			a.fail(errSortDirection.With(name))
+			a.failAs(r.errSortName.With(name), errSortDirection.With(name))
 		} else if len(keys) == maxSortKeys {
 			a.fail(errSortFields.With(maxSortKeys))
 		}
@@ -208,5 +243,5 @@ func (g *aggregate) answer(out reply.Sink) error {
 
 func (g *aggregate) write(out reply.Sink, r result) {
 	r.Rows = r.Rows[:min(len(r.Rows), g.maxRows)]
-	r.write(out, 1, func(row pipeline.Row) { r.writeProperties(label(out, "extra_attributes"), row) })
+	r.write(out, g.items.count(), func(row pipeline.Row) { g.items.write(out, r, row) })
 }

@@ -22,6 +22,7 @@ type arguments struct {
 	err              error
 	skipsExpressions bool // don't parse expressions: the plan will not run, and no budget limits the work of parsing them
 	budget           *pipeline.Budget
+	partial          bool // the command is one group's share, at a level that has the rounds of ranking.go
 	settings         Settings
 
 	timeoutMS int // the option TIMEOUT; 0 for no limit
@@ -67,12 +68,57 @@ func (a *arguments) expect(keyword string) {
 	}
 }
 
+// Some errors have Redis' exact text only from call.LevelProduction on, because a script can store the text of an error.
+
+// failAs records the error exact, or earlier below call.LevelProduction.
+func (a *arguments) failAs(exact, earlier error) {
+	if a.settings.production() {
+		a.fail(exact)
+	} else {
+		a.fail(earlier)
+	}
+}
+
+// failingAs calls read. From call.LevelProduction on, it replaces any error that read causes with exact.
+func (a *arguments) failingAs(exact error, read func()) {
+	failedBefore := a.err != nil
+	read()
+	if a.err != nil && !failedBefore && a.settings.production() {
+		a.err = exact
+	}
+}
+
+// require fails with exact unless n arguments are left. Below call.LevelProduction it does nothing, and reading them fails instead.
+func (a *arguments) require(n int, exact error) {
+	if a.left() < n && a.settings.production() {
+		a.fail(exact)
+	}
+}
+
+func (a *arguments) left() int { return len(a.all) - a.position }
+
+// peekCount returns the next argument, if that is a number which is not negative, without reading it.
+func (a *arguments) peekCount() (n int, ok bool) {
+	if !a.more() || len(a.all[a.position]) > maxKeyword {
+		return 0, false
+	}
+	n, err := strconv.Atoi(string(a.all[a.position]))
+	return n, err == nil && n >= 0
+}
+
+// requireProduction rejects an option below the feature level that introduced it.
+func (a *arguments) requireProduction(option string) {
+	if !a.settings.production() {
+		a.fail(schema.ErrUnsupported.With(option))
+	}
+}
+
 // failUnknown rejects the argument that was read last.
 func (a *arguments) failUnknown() { a.fail(errUnknown.With(a.all[a.position-1], a.position-1)) }
 
 // several reads n arguments. If fewer are left, it records an error and returns nil.
 func (a *arguments) several(option string, n int) [][]byte {
-	if a.err != nil || n > len(a.all)-a.position {
+	if a.err != nil || n > a.left() {
 		a.fail(errMissing.With(option))
 		return nil
 	}
@@ -109,16 +155,6 @@ func (a *arguments) integer(option string, minValue, maxValue int) int {
 		a.fail(errBounds.With(option))
 	}
 	return max(minValue, min(n, maxValue))
-}
-
-// integerOr is like integer, but has one error for everything that can be wrong with the argument.
-func (a *arguments) integerOr(problem error, minValue, maxValue int) int {
-	failedBefore := a.err != nil
-	n := a.integer("", minValue, maxValue)
-	if a.err != nil && !failedBefore {
-		a.err = problem
-	}
-	return n
 }
 
 // rows reads a number of rows. It caps the number at pipeline.MaxLimit instead of rejecting it, because clients pass huge numbers to get

@@ -112,8 +112,8 @@ type example struct {
 func (e example) args() [][]byte { return words("command i " + e.rest) }
 
 func (g group) context(e example, out reply.Sink) *call.Context {
-	return &call.Context{DB: g.db, Args: e.args(), Out: out, Now: 1, State: &call.State{Clock: 1}, Parameters: &call.Parameters{},
-		Budget: call.UnboundedWork}
+	return &call.Context{DB: g.db, Args: e.args(), Out: out, Now: 1, State: &call.State{Clock: 1, Level: g.Settings.Level},
+		Parameters: &call.Parameters{}, Budget: call.UnboundedWork}
 }
 
 // recorded returns a reply without the figures of FT.HYBRID and FT.PROFILE, which depend on the groups.
@@ -141,10 +141,41 @@ type partCatcher struct {
 func (c *partCatcher) Bulk(b []byte) { c.part = bytes.Clone(b) }
 
 // part returns nil after an error.
-func (g group) part(e example) []byte {
+func (g group) part(e example) []byte { return g.partOfRound(e, e.args()) }
+
+func (g group) partOfRound(e example, args [][]byte) []byte {
 	out := &partCatcher{Sink: reply.Discard}
-	e.Partial(g.context(e, out), g.Target)
+	ctx := g.context(e, out)
+	ctx.Args = args
+	e.Partial(ctx, g.Target)
 	return out.part
+}
+
+// rounds returns the parts of each round.
+func (e example) rounds(shares []group) (all [][][]byte) {
+	for args := e.args(); args != nil; {
+		var parts [][]byte
+		for _, g := range shares {
+			parts = append(parts, g.partOfRound(e, args))
+		}
+		all = append(all, parts)
+		args, _ = NextRound(args, parts) // after an error, Merge reports it too
+	}
+	return all
+}
+
+// latest returns g with the newest level, and with settings that change nothing.
+func (g group) latest() group {
+	g.Settings = Settings{Level: call.NewestLevel, Dialect: 1, TanhFactor: 4, SearchResults: 1 << 31, AggregateResults: 1 << 31,
+		AggregateGroups: 1 << 26}
+	return g
+}
+
+func allLatest(shares []group) (all []group) {
+	for _, g := range shares {
+		all = append(all, g.latest())
+	}
+	return all
 }
 
 func (e example) merged(resp3 bool, parts ...[]byte) string {
@@ -154,11 +185,8 @@ func (e example) merged(resp3 bool, parts ...[]byte) string {
 }
 
 func (e example) over(shares []group, resp3 bool) string {
-	var parts [][]byte
-	for _, g := range shares {
-		parts = append(parts, g.part(e))
-	}
-	return e.merged(resp3, parts...)
+	rounds := e.rounds(shares)
+	return e.merged(resp3, rounds[len(rounds)-1]...)
 }
 
 func isError(text string) bool { return strings.HasPrefix(text, "-") }

@@ -97,7 +97,6 @@ func (h *hybrid) gather(ctx *call.Context, t Target, _ bool) error {
 	if err != nil {
 		return err
 	}
-	h.matching.Scores = true
 	byText, byVector := h.rankings()
 	u := union{ctx: ctx, loader: l, numbers: map[string]int{}}
 	if err := u.addBest(textQuery, h.matching, byText); err != nil {
@@ -112,6 +111,7 @@ func (h *hybrid) gather(ctx *call.Context, t Target, _ bool) error {
 			row.Values[similarityColumn] = expr.Number(similarity(field.Vector.Metric, d))
 		}
 	}
+	h.matches = len(u.rows)
 	h.gathered = pipeline.Table{Rows: u.rows, Total: len(u.rows)}
 	return l.complete(u.rows)
 }
@@ -221,11 +221,19 @@ func (h *hybrid) supplyScores(row pipeline.Row) {
 }
 
 func (h *hybrid) answer(out reply.Sink) error {
+	items, err := h.report()
+	if err == nil {
+		items.write(out)
+	}
+	return err
+}
+
+// report runs the plan, and returns the items of the reply.
+func (h *hybrid) report() (items report, err error) {
 	r, err := h.resultOf(h.plan.Run(h.fuse(), h.budget))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var items report
 	items.integer("total_results", int64(r.Total))
 	items.add("results", func(out reply.Sink) {
 		out.Array(len(r.Rows))
@@ -236,6 +244,5 @@ func (h *hybrid) answer(out reply.Sink) error {
 	items.words("warnings", nil)
 	// Clients require a time, but a reply must not depend on a clock. So report the work spent on the rows, converted to milliseconds.
 	items.number("execution_time", float64(h.budget.Spent())/unitsPerMS)
-	items.write(out)
-	return nil
+	return items, nil
 }

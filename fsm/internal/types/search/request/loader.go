@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -21,6 +22,9 @@ const (
 	scoreProperty = "__score"
 )
 
+// arraysDialect is the first dialect in which a JSON path returns an array of everything that it selects.
+const arraysDialect = 3
+
 // A style holds the loader settings that differ between commands.
 type style struct {
 	asStored   bool // loaded numbers keep their text, because nothing calculates with them
@@ -32,12 +36,15 @@ type style struct {
 // reply. The begin method fills the columns that stages need, and those that come from the index.Hit. The complete method fills the rest.
 type loader struct {
 	style
-	index  *index.Index
-	def    *schema.Definition
-	query  *query.Query
-	plan   *pipeline.Plan
-	budget *pipeline.Budget
-	arrays bool // a JSON path gives an array of everything that it selects, as in dialect 3 and later
+	index      *index.Index
+	def        *schema.Definition
+	query      *query.Query
+	plan       *pipeline.Plan
+	budget     *pipeline.Budget
+	arrays     bool // a JSON path gives an array of everything that it selects, as in dialect 3 and later
+	expanded   bool // FORMAT EXPAND
+	production bool // see Settings.production
+	explainer  *index.Explainer
 
 	finder *query.Finder // nil until matchingWords needs it
 
@@ -57,7 +64,15 @@ type filler struct {
 // newLoader decides how each column is filled. It returns an error if the plan names a property that is not available.
 func (r *retrieval) newLoader(ctx *call.Context, t Target, q *query.Query, s style) (*loader, error) {
 	def := t.Index.Definition()
-	l := &loader{style: s, index: t.Index, def: def, query: q, plan: r.plan, budget: r.budget, arrays: def.OnJSON && r.syntax.Dialect >= 3,
+	if r.expanded && !def.OnJSON {
+		if !ctx.Out.RESP3() { // Redis reports this first
+			return nil, errExpandProtocol
+		}
+		return nil, errExpandHash
+	}
+	l := &loader{style: s, index: t.Index, def: def, query: q, plan: r.plan, budget: r.budget,
+		arrays: def.OnJSON && (r.syntax.Dialect >= arraysDialect || r.expanded), expanded: r.expanded,
+		production: t.Settings.production(), explainer: r.matching.Explainer,
 		stored: storedKey{ctx: ctx, budget: r.budget, deadlines: ctx.DB.ExpiringHashes() > 0}}
 	for i, c := range r.plan.Input() {
 		if c.Origin == pipeline.Computed || slices.Contains(s.supplied, c.Path) {
@@ -182,19 +197,51 @@ func (l *loader) fromDocument(c pipeline.Column) (getter, error) {
 	switch {
 	case c.Origin == pipeline.Content:
 		return l.content(), nil
+	case c.Origin == pipeline.Explanation:
+		return l.explanation, nil
+	case c.Origin == pipeline.ID:
+		return l.id, nil
 	case c.Path == keyProperty:
 		return func() expr.Value { return expr.String(l.stored.key) }, nil
 	case c.Path == expr.MatchedTerms:
 		fields := l.def.TextFields()
 		return func() expr.Value { return expr.List(l.stored.matchedTerms(fields, l.matchingWords)) }, nil
 	case c.Origin == pipeline.Loaded, c.Name != "" && !l.def.OnJSON && l.plan.Reads(pipeline.Content):
-		return l.loaded(c, f), nil
+		return l.unshadowed(c, f, l.loaded(c, f)), nil
 	case indexed && (c.Origin == pipeline.Implied || f.Sortable):
 		return func() expr.Value { return l.sortValue(f) }, nil
 	case c.Origin == pipeline.Implied:
 		return nil, errNotInSchema.With(c.Path)
 	}
 	return nil, pipeline.ErrNotLoaded.With(c.Path)
+}
+
+func (l *loader) explanation() expr.Value {
+	tree, err := l.explainer.Explain(l.stored.key)
+	l.stored.err = cmp.Or(l.stored.err, err)
+	return expr.String(tree)
+}
+
+func (l *loader) id() expr.Value {
+	l.budget.Spend(call.WorkKey)
+	return expr.Number(float64(l.index.ID(l.stored.key)))
+}
+
+// unshadowed handles a column that SORTBY adds to all fields of a hash, and that is named by an alias. If the hash has a field with the
+// same name as the alias, the reply must show that field. The rows are still sorted by what get returns.
+func (l *loader) unshadowed(c pipeline.Column, f *schema.Field, get getter) getter {
+	isAlias := f != nil && f.Identifier != c.Name && !l.def.OnJSON
+	addedByStage := l.plan.Reads(pipeline.Content) && (l.asStored || c.Origin != pipeline.Loaded)
+	if !l.production || !isAlias || !addedByStage || l.plan.Grouped() {
+		return get
+	}
+	return func() expr.Value {
+		v := get()
+		if own, ok := l.stored.field(c.Name); ok {
+			return v.ShownAs(l.stored.text(own).Text())
+		}
+		return v
+	}
 }
 
 // loaded returns a getter that reads the key. f is nil if the column is not a field of the index.
@@ -208,13 +255,33 @@ func (l *loader) loaded(c pipeline.Column, f *schema.Field) getter {
 			source.Path = source.Path.WithShortcuts()
 		}
 	}
-	switch {
-	case l.arrays && !c.Used && !l.decoration.given():
-		return func() expr.Value { return l.stored.all(source) }
-	case f != nil && !l.asStored:
-		return func() expr.Value { return l.typed(f) }
+	first := func() expr.Value { return l.decorate(f, l.stored.first(source, l.asStored)) }
+	if f != nil && !l.asStored {
+		first = func() expr.Value { return l.typed(f) }
 	}
-	return func() expr.Value { return l.decorate(f, l.stored.first(source, l.asStored)) }
+	switch {
+	case !l.arrays || l.decoration.given():
+		return first
+	case !c.Used && !l.expanded:
+		return func() expr.Value { return l.stored.all(source) }
+	case !c.Used:
+		return l.withAll(expr.Null, source)
+	case l.production:
+		return l.withAll(first, source)
+	}
+	return first
+}
+
+// withAll returns a getter of values that the stages see as get returns them, and that the reply shows as the array of all JSON nodes that
+// the source selects.
+func (l *loader) withAll(get getter, source schema.Source) getter {
+	return func() expr.Value {
+		all := l.stored.all(source)
+		if all.IsMissing() {
+			return all
+		}
+		return get().ShownAs(all.Text())
+	}
 }
 
 // typed reads a field from the key, as a number if it is NUMERIC.

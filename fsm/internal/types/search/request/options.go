@@ -15,16 +15,16 @@ func (r *retrieval) parseOption(keyword string, a *arguments) {
 	case "PARAMS":
 		r.parseParams(a)
 	case "TIMEOUT":
-		a.timeoutMS = a.rows(keyword)
+		a.require(1, errNeedTimeout)
+		a.failingAs(errTimeoutValue, func() { a.timeoutMS = a.rows(keyword) })
 	case "FORMAT":
-		format := a.next(keyword)
-		if keywordOf(format) != "STRING" {
-			a.fail(schema.ErrUnsupported.With("FORMAT " + format))
-		}
+		r.parseFormat(keyword, a)
+	case statisticsOption, bestOption:
+		r.parseRoundOption(keyword, a)
 	case "WITHCOUNT", "WITHOUTCOUNT": // the total is always exact
 	case "BM25STD_TANH_FACTOR":
 		r.parseTanhFactor(keyword, a)
-	case "EXPLAINSCORE", "EXPANDER", "WITHRAWIDS":
+	case "EXPLAINSCORE", "EXPANDER", "WITHRAWIDS": // for the commands and levels that do not have them
 		a.fail(schema.ErrUnsupported.With(keyword))
 	default:
 		a.failUnknown()
@@ -47,14 +47,19 @@ func (r *retrieval) parseQueryOption(keyword string, a *arguments) {
 	case "INFIELDS":
 		r.syntax.InFields = a.names(keyword)
 	case "DIALECT":
-		r.syntax.Dialect = a.rows(keyword)
+		a.require(1, errNeedArgument.With(keyword))
+		a.failingAs(errDialect, func() { r.syntax.Dialect = a.rows(keyword) })
 		if r.syntax.Dialect < 1 || r.syntax.Dialect > MaxDialect {
 			a.fail(errDialect)
+		} else if r.expanded && r.syntax.Dialect < arraysDialect {
+			a.fail(errExpandDialect)
 		}
 	case "INKEYS":
 		r.matching.InKeys = a.counted(keyword)
 	case "PAYLOAD":
 		r.matching.Payload = a.bytes(keyword)
+	case "EXPANDER":
+		r.parseExpander(keyword, a)
 	case "SCORER":
 		r.parseScorer(a)
 	default:
@@ -68,13 +73,33 @@ func (r *retrieval) parseScorer(a *arguments) {
 	a.fail(err)
 }
 
-func (r *retrieval) parseTanhFactor(keyword string, a *arguments) {
-	if !a.settings.production() {
-		a.fail(schema.ErrUnsupported.With(keyword))
-	} else if !a.more() {
-		a.fail(errNeedArgument.With(keyword))
+// parseExpander reads the name of what a word is expanded to. As in Redis, an unknown name expands it to nothing.
+func (r *retrieval) parseExpander(keyword string, a *arguments) {
+	a.requireProduction(keyword)
+	switch keywordOf(a.next(keyword)) {
+	case "DEFAULT", "SBSTEM", "SYNONYM", "PHONETIC":
+	default:
+		r.syntax.Verbatim = true
 	}
-	r.matching.TanhFactor = a.integerOr(errTanhFactor, 1, MaxTanhFactor)
+}
+
+func (r *retrieval) parseFormat(keyword string, a *arguments) {
+	a.require(1, errNeedArgument.With(keyword))
+	format := a.next(keyword)
+	r.expanded = keywordOf(format) == "EXPAND"
+	switch {
+	case keywordOf(format) == "STRING":
+	case !a.settings.production():
+		a.fail(schema.ErrUnsupported.With("FORMAT " + format))
+	case !r.expanded:
+		a.fail(errFormat.With(format))
+	}
+}
+
+func (r *retrieval) parseTanhFactor(keyword string, a *arguments) {
+	a.requireProduction(keyword)
+	a.require(1, errNeedArgument.With(keyword))
+	a.failingAs(errTanhFactor, func() { r.matching.TanhFactor = a.integer(keyword, 1, MaxTanhFactor) })
 }
 
 func (r *retrieval) parseParams(a *arguments) {
@@ -95,8 +120,11 @@ func (r *retrieval) parseParams(a *arguments) {
 
 // parseLimit reads the arguments of LIMIT. maxCount is the setting that limits the results of the command.
 func parseLimit(a *arguments, maxCount int) (offset, count int) {
-	offset = a.rows("LIMIT")
-	count = a.rows("LIMIT")
+	a.require(2, errLimitCount)
+	a.failingAs(errLimitNumbers, func() {
+		offset = a.rows("LIMIT")
+		count = a.rows("LIMIT")
+	})
 	switch {
 	case count == 0 && offset > 0:
 		a.fail(errLimitOffset)

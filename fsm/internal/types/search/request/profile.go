@@ -13,7 +13,7 @@ import (
 type profile struct {
 	inner     job
 	retrieval *retrieval               // the retrieval of inner
-	write     func(reply.Sink, result) // writes the reply of inner
+	write     func(reply.Sink, result) // writes the reply of inner, unless that is a hybrid
 	efforts   []effort                 // one for each group
 	gathering int64                    // the work of gather, which efforts already includes
 }
@@ -23,9 +23,10 @@ type effort struct{ work, matches, rows int64 }
 
 func parseProfile(a *arguments) *profile {
 	searches := a.accept("SEARCH")
-	if a.accept("HYBRID") {
+	fuses := a.accept("HYBRID")
+	if fuses && (searches || !a.settings.production()) {
 		a.fail(errUnsupportedOption.With("HYBRID", "FT.PROFILE"))
-	} else if !searches && !a.accept("AGGREGATE") {
+	} else if !searches && !fuses && !a.accept("AGGREGATE") {
 		a.fail(errExpected.With("SEARCH or AGGREGATE"))
 	}
 	a.accept("LIMITED") // LIMITED omits details that we never report anyway
@@ -33,6 +34,10 @@ func parseProfile(a *arguments) *profile {
 	if searches {
 		s := parseSearch(a)
 		return &profile{inner: s, retrieval: &s.retrieval, write: s.write}
+	}
+	if fuses {
+		h := parseHybrid(a)
+		return &profile{inner: h, retrieval: &h.retrieval}
 	}
 	g := parseAggregate(a)
 	if g.cursor != nil {
@@ -48,6 +53,12 @@ func (p *profile) gather(ctx *call.Context, t Target, whole bool) error {
 	p.efforts = []effort{{p.gathering, int64(r.matches), int64(len(r.gathered.Rows))}}
 	return err
 }
+
+func (p *profile) prepareScores(ctx *call.Context, t Target) ([]byte, error) {
+	return p.retrieval.prepareScores(ctx, t)
+}
+
+func (p *profile) needsRESP3() bool { return p.retrieval.needsRESP3() }
 
 func (p *profile) appendPartial(dst []byte) []byte {
 	e := p.efforts[0]
@@ -67,6 +78,9 @@ func (p *profile) readPartial(r *wire.Reader) error {
 }
 
 func (p *profile) answer(out reply.Sink) error {
+	if h, ok := p.inner.(*hybrid); ok {
+		return p.answerHybrid(out, h)
+	}
 	r, err := p.retrieval.finish()
 	if err != nil {
 		return err
@@ -77,7 +91,28 @@ func (p *profile) answer(out reply.Sink) error {
 		out.Array(2)
 	}
 	p.write(label(out, "Results"), r)
-	var details report
+	p.details().write(label(out, "Profile"))
+	return nil
+}
+
+// answerHybrid writes the reply of FT.HYBRID with the profile as its last item. As in Redis, that item has no name in RESP2.
+func (p *profile) answerHybrid(out reply.Sink, h *hybrid) error {
+	items, err := h.report()
+	if err != nil {
+		return err
+	}
+	if out.RESP3() {
+		out.Map(len(items) + 1)
+	} else {
+		out.Array(2*len(items) + 1)
+	}
+	items.writeItems(out)
+	p.details().write(label(out, "Profile"))
+	return nil
+}
+
+func (p *profile) details() *report {
+	details := new(report)
 	details.add("Shards", func(out reply.Sink) {
 		out.Array(len(p.efforts))
 		for _, e := range p.efforts {
@@ -88,8 +123,7 @@ func (p *profile) answer(out reply.Sink) error {
 		}
 	})
 	details.add("Coordinator", reportWork(p.retrieval.budget.Spent()-p.gathering).write)
-	details.write(label(out, "Profile"))
-	return nil
+	return details
 }
 
 func reportWork(units int64) *report {

@@ -2,13 +2,15 @@
 //
 // A command runs in two steps. It gathers what it needs from the index and the keys, and then builds the reply from the gathered data
 // alone. Answer runs both steps. In a sharded cluster each group gathers from its own keys and encodes the result (Partial), and the
-// client's node combines these partial results and builds the reply (Merge). docs/internals/formats/search-parts.md describes the encoding.
+// client's node combines these partial results and builds the reply (Merge). A query with scores needs more rounds before that
+// (NextRound). docs/internals/formats/search-parts.md describes the encoding.
 //
 // The commands that search differ in their arguments and replies. Each translates its arguments into a plan from package pipeline.
 // A loader fills the rows of that plan from the hits of the index.
 package request
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -79,6 +81,15 @@ func (c Command) parse(a *arguments) (j job) {
 	return j
 }
 
+// writeAnswer writes j's reply, or returns an error. A reply that out's protocol cannot express is built nevertheless, because the nodes
+// that execute an entry must count the same work, and only one of them knows the protocol.
+func writeAnswer(j job, out reply.Sink) error {
+	if e, ok := j.(interface{ needsRESP3() bool }); ok && e.needsRESP3() && !out.RESP3() {
+		return cmp.Or[error](j.answer(reply.Discard), errExpandProtocol)
+	}
+	return j.answer(out)
+}
+
 // A meter is a call.Meter or a commandMeter.
 type meter interface {
 	Spend(units int64)
@@ -94,11 +105,10 @@ func (m commandMeter) GrowWorkingMemory(from, to int64) { m.Context.GrowWorkingM
 // KeepReply lets pipeline.Budget ask for memory for the reply.
 func (m commandMeter) KeepReply(bytes int64) { m.Context.KeepReply(bytes) }
 
-// run parses args, which begin with the names of the command and the index, and passes the resulting job to execute. It stops execute if
+// run parses the arguments, and passes the resulting job to execute. It stops execute if
 // the work exceeds what TIMEOUT allows, so execute must count all of its work before it writes a reply. If anything fails, run writes the
 // error to out.
-func (c Command) run(args [][]byte, s Settings, out reply.Sink, m meter, execute func(job) error) {
-	a := newArguments(args, s, m)
+func (c Command) run(a *arguments, out reply.Sink, m meter, execute func(job) error) {
 	j := c.parse(a)
 	switch {
 	case a.err != nil:
@@ -114,20 +124,35 @@ func (c Command) run(args [][]byte, s Settings, out reply.Sink, m meter, execute
 
 // Answer writes the reply to ctx.Args.
 func (c Command) Answer(ctx *call.Context, t Target) {
-	c.run(ctx.Args, t.Settings, ctx.Out, commandMeter{ctx}, func(j job) error {
+	m := commandMeter{ctx}
+	c.run(newArguments(ctx.Args, t.Settings, m), ctx.Out, m, func(j job) error {
 		if err := j.gather(ctx, t, true); err != nil {
 			return err
 		}
-		return j.answer(ctx.Out)
+		return writeAnswer(j, ctx.Out)
 	})
 }
 
 // Partial replies with this group's partial result for ctx.Args, encoded as one string, or with an error.
 func (c Command) Partial(ctx *call.Context, t Target) {
-	c.run(ctx.Args, t.Settings, ctx.Out, commandMeter{ctx}, func(j job) error {
+	m := commandMeter{ctx}
+	a := newArguments(ctx.Args, t.Settings, m)
+	a.partial = t.Settings.production()
+	c.run(a, ctx.Out, m, func(j job) error {
+		header := t.Settings.appendHeader(nil)
+		if ranked, ok := j.(rankedJob); ok && a.partial {
+			content, err := ranked.prepareScores(ctx, t)
+			if err != nil {
+				return err
+			}
+			if content != nil {
+				ctx.Out.Bulk(append(header, content...))
+				return nil
+			}
+		}
 		err := j.gather(ctx, t, false)
 		if err == nil {
-			ctx.Out.Bulk(j.appendPartial(append(t.Settings.appendHeader(nil), byte(c))))
+			ctx.Out.Bulk(j.appendPartial(append(header, byte(c))))
 		}
 		return err
 	})
@@ -141,7 +166,7 @@ func (c Command) Merge(args, partials [][]byte, out reply.Sink, m *call.Meter) {
 		out.Error(err.Error())
 		return
 	}
-	c.run(args, settings, out, m, func(j job) error { return c.merge(j, contents, out) })
+	c.run(newArguments(args, settings, m), out, m, func(j job) error { return c.merge(j, contents, out) })
 }
 
 func (c Command) merge(j job, partials [][]byte, out reply.Sink) error {
@@ -157,7 +182,7 @@ func (c Command) merge(j job, partials [][]byte, out reply.Sink) error {
 			return pipeline.ErrDamaged
 		}
 	}
-	return j.answer(out)
+	return writeAnswer(j, out)
 }
 
 // Explain executes FT.EXPLAIN, which has the arguments of FT.SEARCH.

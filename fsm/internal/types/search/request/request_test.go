@@ -233,7 +233,7 @@ func (g group) affordable(e example) bool {
 }
 
 func FuzzArguments(f *testing.F) {
-	for i, e := range examples() {
+	for i, e := range append(examples(), scoredExamples("BM25STD.NORM")...) {
 		f.Add(byte(e.Command-1), e.rest, i%2 == 0)
 	}
 	hashes, _ := divide(1, onHashes, 12)
@@ -242,6 +242,9 @@ func FuzzArguments(f *testing.F) {
 		g, e := hashes, example{1 + Command(command)%MGet, rest}
 		if json {
 			g = documents
+		}
+		if len(rest)%4 != 0 {
+			g = g.latest()
 		}
 		if !g.affordable(e) {
 			return

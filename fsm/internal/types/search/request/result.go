@@ -3,6 +3,8 @@ package request
 import (
 	"strings"
 
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -11,7 +13,8 @@ import (
 // A result is the rows of a reply.
 type result struct {
 	pipeline.Table
-	columns []pipeline.Column
+	columns  []pipeline.Column
+	expanded bool // FORMAT EXPAND: JSON values are written as nested RESP3 values
 }
 
 // write writes the reply structure that FT.SEARCH and FT.AGGREGATE share. For each row, writeRow must write exactly itemsPerRow items, and
@@ -27,7 +30,11 @@ func (r result) write(out reply.Sink, itemsPerRow int, writeRow func(pipeline.Ro
 	}
 	out.Map(5)
 	label(out, "attributes").Array(0)
-	label(out, "format").Status("STRING")
+	if r.expanded {
+		label(out, "format").Status("EXPAND")
+	} else {
+		label(out, "format").Status("STRING")
+	}
 	label(out, "results").Array(len(r.Rows))
 	for _, row := range r.Rows {
 		out.Map(itemsPerRow + 1)
@@ -53,19 +60,63 @@ func (r result) writeProperties(out reply.Sink, row pipeline.Row) {
 	out.Map(n)
 	r.eachProperty(row, func(name string, v expr.Value) {
 		out.Text(name)
-		writeValue(out, v)
+		switch _, text, hasText := v.Shown(); {
+		case !hasText:
+			writeValue(out, v)
+		case r.expanded:
+			writeExpanded(out, text)
+		default:
+			out.Text(text)
+		}
 	})
+}
+
+// writeExpanded writes a JSON text as nested values. The caller has counted the work.
+func writeExpanded(out reply.Sink, text string) {
+	root, err := document.Parse([]byte(text), new(module.Tally))
+	if err != nil { // the array around a document of the maximum depth is too deep
+		out.Text(text)
+		return
+	}
+	writeNode(out, root)
+}
+
+func writeNode(out reply.Sink, n document.Node) {
+	switch n.Kind() {
+	case document.Null:
+		out.Null()
+	case document.Bool:
+		out.Bool(n.Bool())
+	case document.Int:
+		out.Int(n.Int())
+	case document.Float:
+		out.Double(n.Float())
+	case document.String:
+		out.Bulk(n.Text())
+	case document.Array:
+		out.Array(n.Len())
+		for element := range n.Elements() {
+			writeNode(out, element)
+		}
+	case document.Object:
+		out.Map(n.Len())
+		for step, member := range n.Children() {
+			out.Bulk(step.Name)
+			writeNode(out, member)
+		}
+	}
 }
 
 func (r result) eachProperty(row pipeline.Row, visit func(name string, v expr.Value)) {
 	for i, c := range r.columns {
-		switch v := row.Values[i]; {
+		v, _, hasText := row.Values[i].Shown()
+		switch {
 		case c.Spreads():
 			for pairs := v.Elements(); len(pairs) > 0; pairs = pairs[2:] {
 				visit(pairs[0].Text(), pairs[1])
 			}
-		case c.Name != "" && c.Name != expr.MatchedTerms && !v.IsMissing():
-			visit(c.Name, v)
+		case c.Name != "" && c.Name != expr.MatchedTerms && (hasText || !v.IsMissing()):
+			visit(c.Name, row.Values[i])
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -18,6 +19,11 @@ type retrieval struct {
 	matching index.SearchOptions
 	plan     *pipeline.Plan
 	budget   *pipeline.Budget
+
+	errSortName schema.Error // for a name in SORTBY that lacks its @
+	parsed      *query.Query // see mainQuery
+	knowsBest   bool         // matching.BestScore is that of the cluster
+	expanded    bool         // FORMAT EXPAND
 
 	matches  int // hits of the query
 	gathered pipeline.Table
@@ -35,7 +41,7 @@ type retrieval struct {
 func newRetrieval(a *arguments) retrieval {
 	s := a.settings
 	a.timeoutMS = s.TimeoutMS
-	r := retrieval{text: a.bytes("the query"), plan: pipeline.NewPlan(), budget: a.budget}
+	r := retrieval{text: a.bytes("the query"), plan: pipeline.NewPlan(), budget: a.budget, errSortName: errSortDirection}
 	r.syntax.Dialect = s.Dialect
 	r.matching = index.SearchOptions{Scorer: s.Scorer, TanhFactor: s.TanhFactor}
 	return r
@@ -52,9 +58,19 @@ func (r *retrieval) parseQuery(text []byte, t Target) (*query.Query, error) {
 	return query.Parse(text, t.Index.Definition(), r.syntax, r.budget)
 }
 
+// mainQuery returns the parsed form of r.text.
+func (r *retrieval) mainQuery(t Target) (q *query.Query, err error) {
+	if r.parsed == nil {
+		r.parsed, err = r.parseQuery(r.text, t)
+	}
+	return r.parsed, err
+}
+
+func (r *retrieval) needsScores() bool { return r.matching.Scores || r.plan.Reads(pipeline.Score) }
+
 // retrieve runs the query and the first phase of the plan.
 func (r *retrieval) retrieve(ctx *call.Context, t Target, whole bool, s style) error {
-	q, err := r.parseQuery(r.text, t)
+	q, err := r.mainQuery(t)
 	if err != nil {
 		return err
 	}
@@ -62,7 +78,7 @@ func (r *retrieval) retrieve(ctx *call.Context, t Target, whole bool, s style) e
 	if err != nil {
 		return err
 	}
-	r.matching.Scores = r.plan.Reads(pipeline.Score)
+	r.matching.Scores = r.needsScores()
 	selection := r.plan.Select(r.budget)
 	if k, _, knn := q.KNN(); knn && !whole {
 		r.nearest = min(k, pipeline.MaxLimit)
@@ -109,6 +125,8 @@ func (r *retrieval) readPartial(reader *wire.Reader) error {
 	return err
 }
 
+func (r *retrieval) needsRESP3() bool { return r.expanded }
+
 // finish runs the rest of the plan.
 func (r *retrieval) finish() (result, error) {
 	if r.nearest == 0 {
@@ -142,5 +160,8 @@ func (r *retrieval) resultOf(t pipeline.Table, err error) (result, error) {
 		size += row.Size()
 	}
 	r.budget.KeepReply(size)
-	return result{t, columns}, nil
+	if r.expanded {
+		r.budget.Spend(int64(size)) // the JSON texts are parsed while the reply is written
+	}
+	return result{t, columns, r.expanded}, nil
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -12,19 +11,12 @@ import (
 // A search is the job of FT.SEARCH. Its plan has one stage, which sorts and limits.
 type search struct {
 	retrieval
-	with       searchFlags
+	items      rowItems
+	chosen     bool       // RETURN was given, so the content is only the fields that it lists
 	sortBy     *sortField // nil to sort by score
 	decoration decoration
 
-	offset, count           int
-	score, payload, sortKey int // positions of columns
-}
-
-// searchFlags say what the reply contains for each document.
-type searchFlags struct {
-	scores, payloads, sortKeys bool
-	content                    bool
-	chosen                     bool // RETURN was given, so the content is only the fields that it lists
+	offset, count int
 }
 
 type sortField struct {
@@ -33,11 +25,11 @@ type sortField struct {
 }
 
 func parseSearch(a *arguments) *search {
-	s := &search{retrieval: newRetrieval(a), with: searchFlags{content: true}, count: pipeline.DefaultLimit}
+	s := &search{retrieval: newRetrieval(a), items: newRowItems(), count: pipeline.DefaultLimit}
 	for a.more() {
 		s.parseArgument(a)
 	}
-	s.planContent()
+	s.planContent(a)
 	s.planOrder()
 	s.restrict(a.settings, a.settings.SearchResults)
 	a.fail(s.plan.Err())
@@ -46,21 +38,18 @@ func parseSearch(a *arguments) *search {
 
 func (s *search) parseArgument(a *arguments) {
 	keyword := a.keyword()
+	if s.items.parse(keyword, a) {
+		return
+	}
 	switch keyword {
-	case "NOCONTENT":
-		s.with.content = false
-	case "WITHSCORES":
-		s.with.scores = true
-	case "WITHPAYLOADS":
-		s.with.payloads = true
-	case "WITHSORTKEYS":
-		s.with.sortKeys = true
 	case "RETURN":
-		s.with.chosen = true
+		s.chosen = true
 		s.parseColumns(keyword, "", a)
 	case "FILTER":
+		a.require(3, errArgumentCount.With(keyword, 3))
 		s.syntax.Filters = append(s.syntax.Filters, a.several(keyword, 3))
 	case "GEOFILTER":
+		a.require(5, errArgumentCount.With(keyword, 5))
 		s.syntax.GeoFilters = append(s.syntax.GeoFilters, a.several(keyword, 5))
 	case "HIGHLIGHT":
 		s.decoration.parseHighlight(a)
@@ -73,6 +62,9 @@ func (s *search) parseArgument(a *arguments) {
 		name := strings.TrimPrefix(a.next(keyword), "@")
 		descending := !a.accept("ASC") && a.accept("DESC")
 		s.sortBy = &sortField{name, descending}
+		if a.settings.production() && a.accept("MAX") {
+			a.fail(errSortMax)
+		}
 	case "LIMIT":
 		s.offset, s.count = parseLimit(a, a.settings.SearchResults)
 	case "ADDSCORES", "WITHCURSOR":
@@ -83,12 +75,12 @@ func (s *search) parseArgument(a *arguments) {
 }
 
 // planContent adds the columns that the reply lists. The plan already has the columns of RETURN, if that was given.
-func (s *search) planContent() {
+func (s *search) planContent(a *arguments) {
 	switch {
-	case !s.with.content:
+	case !s.items.content:
 		s.plan = pipeline.NewPlan()
-	case s.with.chosen:
-		s.with.content = len(s.plan.Input()) > 0
+	case s.chosen:
+		s.items.content = len(s.plan.Input()) > 0
 	default:
 		s.plan.Add(pipeline.Column{Origin: pipeline.Distances})
 		if s.sortBy != nil {
@@ -96,20 +88,18 @@ func (s *search) planContent() {
 		}
 		s.plan.Add(pipeline.Column{Origin: pipeline.Content})
 	}
-	if s.with.payloads {
-		s.payload = s.plan.Add(pipeline.Column{Origin: pipeline.Payload})
-	}
+	s.items.plan(&s.retrieval, a)
 }
 
 func (s *search) planOrder() {
-	if s.count > 0 && (s.with.scores || s.sortBy == nil) {
-		s.score = s.plan.Add(pipeline.Column{Origin: pipeline.Score})
+	if s.count > 0 && (s.items.scores || s.sortBy == nil) {
+		s.items.score = s.plan.Add(pipeline.Column{Origin: pipeline.Score})
 	}
 	if s.sortBy != nil {
-		s.sortKey = s.plan.Add(pipeline.Column{Path: s.sortBy.name, Origin: pipeline.Implied})
-		s.plan.Sort(pipeline.SortKey{Column: s.sortKey, Descending: s.sortBy.descending})
+		s.items.sortKey = s.plan.Add(pipeline.Column{Path: s.sortBy.name, Origin: pipeline.Implied})
+		s.plan.Sort(pipeline.SortKey{Column: s.items.sortKey, Descending: s.sortBy.descending})
 	} else if s.count > 0 {
-		s.plan.Sort(pipeline.SortKey{Column: s.score, Descending: true})
+		s.plan.Sort(pipeline.SortKey{Column: s.items.score, Descending: true})
 	}
 	s.plan.Limit(s.offset, s.count)
 }
@@ -130,40 +120,8 @@ func (s *search) answer(out reply.Sink) error {
 }
 
 func (s *search) write(out reply.Sink, r result) {
-	items := 1
-	for _, present := range [...]bool{s.with.scores, s.with.payloads, s.with.sortKeys, s.with.content} {
-		if present {
-			items++
-		}
-	}
-	r.write(out, items, func(row pipeline.Row) {
+	r.write(out, 1+s.items.count(), func(row pipeline.Row) {
 		label(out, "id").Text(row.Key)
-		if s.with.scores {
-			score, _ := row.Values[s.score].Float()
-			label(out, "score").Double(score)
-		}
-		if s.with.payloads {
-			writeValue(label(out, "payload"), row.Values[s.payload])
-		}
-		if s.with.sortKeys {
-			writeValue(label(out, "sortkey"), s.sortKeyOf(row))
-		}
-		if s.with.content {
-			r.writeProperties(label(out, "extra_attributes"), row)
-		}
+		s.items.write(out, r, row)
 	})
-}
-
-// sortKeyOf returns the value by which a row was sorted: a number with the prefix "#", or a string with the prefix "$".
-func (s *search) sortKeyOf(row pipeline.Row) expr.Value {
-	if s.sortBy != nil {
-		switch v := row.Values[s.sortKey]; v.Kind() {
-		case expr.KindNumber:
-			f, _ := v.Float()
-			return expr.String("#" + expr.FormatFloat(f, 17))
-		case expr.KindString:
-			return expr.String("$" + v.Text())
-		}
-	}
-	return expr.Null()
 }
