@@ -137,7 +137,7 @@ func (o getOptions) answer(ctx *call.Context, results []suggestion) {
 	for _, s := range results {
 		ctx.Out.Text(s.text)
 		if o.withScores {
-			ctx.Out.Double(float64(s.score))
+			ctx.Out.Decimal(number.AppendShortest(ctx.Digits[:0], float64(s.score)))
 		}
 		if o.withPayloads && len(s.payload) == 0 {
 			ctx.Out.Null()

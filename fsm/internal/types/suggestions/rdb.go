@@ -22,7 +22,7 @@ func codec() module.Codec {
 func (d *dictionary) Codec() module.Codec { return codec() }
 
 // Save implements module.Value. It writes the number of suggestions, and then the text, the score and the payload of each. A zero byte
-// is appended to both strings.
+// is appended to both strings. Redis may write any byte in its place, so load ignores its value.
 func (d *dictionary) Save(w *snapshot.ModuleWriter) {
 	w.Unsigned(uint64(d.count))
 	c := d.cursor()

@@ -25,7 +25,7 @@ import (
 	"github.com/blevesearch/snowballstem/turkish"
 )
 
-// A Language chooses a stemmer. The zero value is English.
+// A Language chooses a stemmer. The zero value is English. Some languages have no stemmer, so that each term is its own stem.
 type Language uint8
 
 // The languages that have rules of their own.
@@ -84,7 +84,7 @@ func ParseLanguage(name string) (Language, bool) {
 	return 0, false
 }
 
-// IsUnsupportedLanguage reports whether Redis has a language with that name, but this package does not.
+// IsUnsupportedLanguage reports whether name is one of the languages that are rejected as unsupported below feature level 12.
 func IsUnsupportedLanguage(name string) bool {
 	return slices.Contains([]string{"armenian", "basque", "catalan", "chinese", "greek", "hindi", "indonesian", "lithuanian", "malay",
 		"nepali", "serbian", "tagalog", "yiddish"}, Lower(name))
