@@ -8,10 +8,16 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
 // workDouble is the work of writing a floating-point number to a reply.
 const workDouble = 10
+
+// answerNumber writes a floating-point number with the fewest digits that identify it, as every version of Redis with vector sets does.
+func answerNumber(ctx *call.Context, x float64) {
+	ctx.Out.Decimal(number.AppendShortest(ctx.Digits[:0], x))
+}
 
 // spendReply counts the work and the memory of a reply with n items, whose strings have the given total size.
 func spendReply(ctx *call.Context, n, size int) {
@@ -104,7 +110,7 @@ func embCommand(ctx *call.Context) {
 		spendReply(ctx, s.dim, 0)
 		ctx.Out.Array(s.dim)
 		for i := range s.dim {
-			ctx.Out.Double(float64(s.component(e, i)))
+			answerNumber(ctx, float64(s.component(e, i)))
 		}
 	}
 }
@@ -121,7 +127,7 @@ func answerRaw(ctx *call.Context, s *set, e *element) {
 	ctx.Out.Status(encodingName(s.encoding))
 	ctx.Out.Text(blob)
 	for _, x := range factors {
-		ctx.Out.Double(float64(x))
+		answerNumber(ctx, float64(x))
 	}
 }
 
@@ -159,7 +165,7 @@ func linksCommand(ctx *call.Context) {
 		for _, neighbor := range neighbors {
 			ctx.Out.Text(neighbor.name)
 			if scores {
-				ctx.Out.Double(score(s.graph.Distance(e.node, neighbor.node)))
+				answerNumber(ctx, score(s.graph.Distance(e.node, neighbor.node)))
 			}
 		}
 	}

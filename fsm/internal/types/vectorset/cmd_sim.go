@@ -219,7 +219,7 @@ func (q *search) answer(matches []match) {
 			out.Array(details)
 		}
 		if q.scores {
-			out.Double(score(m.distance))
+			answerNumber(q.ctx, score(m.distance))
 		}
 		if q.attributes {
 			answerAttributes(out, m.element)
