@@ -22,7 +22,17 @@ func DropIndexes() []byte { return search.DropIndexes() }
 // BuildsIndexes reports whether a search index is incomplete. The leader must then propose BuildIndexes.
 func (m *Machine) BuildsIndexes() bool { return search.Of(m.core()).Building() }
 
-// HasIndexes reports whether there are search indexes.
+// TemporaryIndexes are the search indexes of a machine that were created with TEMPORARY.
+type TemporaryIndexes = search.TemporaryIndexes
+
+// TemporaryIndexes returns the temporary search indexes.
+func (m *Machine) TemporaryIndexes() TemporaryIndexes { return search.Of(m.core()).Temporary() }
+
+// ExpireIndexes returns the item that lets the temporary indexes expire whose deadline is not after cutoff, in ms since the epoch. It also
+// deletes some keys of expired indexes. Its reply is an item to propose in group 0, or else the number of keys that it has deleted.
+func ExpireIndexes(cutoff int64) []byte { return search.ExpireIndexes(cutoff) }
+
+// HasIndexes reports whether there are search indexes or dictionaries.
 func (m *Machine) HasIndexes() bool { return search.Of(m.core()).Exist() }
 
 // IndexHooks are what the server needs to know about a command on a search index.

@@ -53,8 +53,8 @@ func (s *Server) tick() {
 }
 
 // doPeriodicWork takes samples for INFO, disconnects clients that are idle or do not read, frees memory, starts snapshots at save points,
-// starts building search indexes, looks after blocked clients and replicas, announces a changed port or zone, and notices new members and
-// the removal of this node.
+// builds and expires search indexes, looks after blocked clients and replicas, announces a changed port or zone, and notices new members
+// and the removal of this node.
 //
 // It reports whether the server is busy: clients have been active lately, memory remains to be freed, this node leads and other nodes have
 // blocked clients, or this node was removed.
@@ -71,6 +71,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		g.Eviction.Check(now)
 		g.Capacity.Check(now)
 		g.Indexes.Check()
+		g.Temporary.Check()
 		moreToFree := g.Tidy(now.Add(tickEvery / 4))
 		hasRemoteWaiters := g.CheckWaiters()
 		busy = busy || moreToFree || hasRemoteWaiters

@@ -57,6 +57,7 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	l.rd.SkipModuleData(l.reportModuleData)
 	if a.c.Machine.HasLevel(fsm.LevelModules) {
 		l.indexes = fsm.CollectIndexes(l.rd)
+		l.indexes.LimitTo(a.c.Machine.HasLevel)
 	}
 	if a.settings.SkipUnsupported {
 		l.rd.SkipUnsupported(l.reportSkipped)
@@ -139,8 +140,8 @@ func (l *loader) explain(err error) error {
 	return permanent("the snapshot of the source: %w", err)
 }
 
-// addIndexes adds to the pending batch the search indexes that have been read up to the snapshot entry e. Indexes precede the keys in a
-// snapshot, so the keys are indexed as they arrive.
+// addIndexes adds to the pending batch the search indexes and dictionaries that have been read up to the snapshot entry e. Indexes precede
+// the keys in a snapshot, so the keys are indexed as they arrive.
 func (l *loader) addIndexes(e snapshot.Entry) error {
 	if l.indexes == nil {
 		return nil
@@ -148,14 +149,12 @@ func (l *loader) addIndexes(e snapshot.Entry) error {
 	if e.Op == snapshot.OpAux {
 		return l.indexes.ReadAux(string(e.Key), e.Value)
 	}
-	for _, x := range l.indexes.Take() {
-		for _, args := range x.Commands() {
-			items, err := l.c.Machine.Translate(new(fsm.ForeignStream), args)
-			if err != nil {
-				return err
-			}
-			l.add(items...)
+	for _, args := range l.indexes.TakeCommands() {
+		items, err := l.c.Machine.Translate(new(fsm.ForeignStream), args)
+		if err != nil {
+			return err
 		}
+		l.add(items...)
 	}
 	return nil
 }

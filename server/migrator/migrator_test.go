@@ -313,7 +313,7 @@ func TestModules(t *testing.T) {
 	s.awaitAck(100 + len(stream))
 	r.expect(0, "JSON.GET d", `"[1,2]"`)
 	r.expect(0, "FT.SEARCH a * LIMIT 0 0", "*1\n  :1")
-	s.say(resp("_FT._CREATEIFNX shapes SCHEMA s GEOSHAPE"))
+	s.say(resp("_FT._CREATEIFNX shapes SCHEMA s HOLOGRAM"))
 	r.expectStop(`"shapes"`)
 }
 

@@ -50,9 +50,10 @@ type source interface {
 
 // contents describes the part of a source that the selection covers.
 type contents struct {
-	keys      int64 // used only for progress reports, so it may be too high
-	libraries librarySet
-	indexes   indexSet
+	keys         int64 // used only for progress reports, so it may be too high
+	libraries    librarySet
+	indexes      indexSet
+	dictionaries [][][]byte // the commands that fill them
 }
 
 // An adder is the state of Add.
@@ -100,6 +101,9 @@ func (a *adder) run(ctx context.Context, from source, keepExisting bool) (r Adde
 	}
 	if err := a.addIndexes(ctx, c.indexes); err != nil {
 		return r, err
+	}
+	if err := a.runAtTarget(ctx, c.dictionaries); err != nil {
+		return r, fmt.Errorf("dictionaries: %w", err)
 	}
 	a.readClock(ctx)
 	a.progress.begin("restoring", c.keys)

@@ -87,6 +87,11 @@ func (s *fileSource) check(ctx context.Context, f rdbFile, counts map[int]int64,
 				}
 			}
 		},
+		Dictionaries: func(commands [][][]byte) {
+			if s.selection.hasIndexes() {
+				c.dictionaries = append(c.dictionaries, commands...)
+			}
+		},
 		Unsupported: s.skip,
 		ModuleData: func(module string) {
 			s.progress.say("warning: the data of the module %s outside of keys are left out", module)

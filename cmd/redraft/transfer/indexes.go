@@ -2,9 +2,9 @@ package transfer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -50,19 +50,19 @@ func readIndex(ctx context.Context, s *server, name string) (index, error) {
 	}
 	shown := createArguments(info)
 	x := index{ForeignIndex: fsm.NewForeignIndex(name, shown, asTexts(aliases)), hidesAliases: err != nil}
-	if s.clusterID != "" { // redraft shows all options, and has no synonyms
-		return x, nil
+	isRedraft := s.clusterID != "" // it shows all options, and refuses FT.SYNDUMP only if its feature level has no synonyms
+	if !isRedraft {
+		x.hidden = hiddenOptions(shown, x.Args)
 	}
-	x.hidden = hiddenOptions(shown, x.Args)
 	synonyms, err := db.do(ctx, "FT.SYNDUMP", name)
 	switch {
-	case isReply(err):
+	case isReply(err) && (!isRedraft || !isUnknown(err)):
 		x.hidden = append(x.hidden, "synonyms")
-	case err != nil:
+	case err != nil && !isReply(err):
 		return index{}, err
-	case len(asList(synonyms)) > 0:
-		x.Args = nil
-		x.Problem = errors.New("synonyms are not supported")
+	}
+	for list := asList(synonyms); len(list) >= 2; list = list[2:] {
+		x.AddSynonym(asText(list[0]), asTexts(list[1]))
 	}
 	return x, nil
 }
@@ -84,18 +84,22 @@ func (s *sides) indexes(ctx context.Context) (from, to indexSet, err error) {
 	return from, to, err
 }
 
-// sameDefinition reports whether other, an index of the target, has the same definition as x. It ignores the values of options that the
-// source hides.
+// sameDefinition reports whether other, an index of the target, has the same definition as x. It ignores the options that the source
+// hides.
 func (x index) sameDefinition(other index) bool {
-	if len(x.Args) != len(other.Args) {
-		return false
-	}
-	for i, arg := range x.Args {
-		if arg != other.Args[i] && (i == 0 || !slices.Contains(x.hidden, x.Args[i-1])) {
-			return false
+	shown := func(args []string) (kept []string) {
+		for i := 0; i < len(args); i++ {
+			isName := (i > 0 && args[i-1] == "AS") || (i+1 < len(args) && args[i+1] == "AS")
+			if slices.Contains(x.hidden, args[i]) && !isName {
+				i++ // its value
+			} else {
+				kept = append(kept, args[i])
+			}
 		}
+		return kept
 	}
-	return true
+	sameSynonyms := slices.Contains(x.hidden, "synonyms") || reflect.DeepEqual(x.SynonymCommands(), other.SynonymCommands())
+	return sameSynonyms && slices.Equal(shown(x.Args), shown(other.Args))
 }
 
 // indexDifferences returns a sentence for each index that is not the same on both sides.
@@ -209,15 +213,10 @@ func (s *sides) createIndexes(ctx context.Context, atSource, atTarget indexSet) 
 // SkipUnsupported is set.
 func (s *sides) createIndex(ctx context.Context, x index) (created bool, err error) {
 	if x.Problem == nil {
-		create := command{"FT.CREATE", x.Name}
-		for _, arg := range x.Args {
-			create = append(create, arg)
-		}
-		_, err := s.target.database(0).do(ctx, create...)
-		switch {
-		case isUnknown(err): // the cluster's feature level is too low
+		switch err := s.define(ctx, x.ForeignIndex); {
+		case isUnknown(err), strings.HasSuffix(replyText(err), " is not supported"): // the cluster's feature level is too low
 			x.Problem = err
-		case err != nil && !strings.Contains(replyText(err), "Index already exists"): // a retry gets this if the first reply was lost
+		case err != nil:
 			return false, fmt.Errorf("%v: %w", x, err)
 		}
 	}
@@ -235,6 +234,40 @@ func (s *sides) createIndex(ctx context.Context, x index) (created bool, err err
 		s.progress.say("warning: the source does not show %s; if %v has any of that, its copy differs", strings.Join(x.hidden, ", "), x)
 	}
 	return x.Problem == nil, nil
+}
+
+// define creates an index with its synonyms. Whatever x.Args leave open gets the value that it has in Redis, not the target's default.
+func (s *sides) define(ctx context.Context, x fsm.ForeignIndex) error {
+	create := func(args []string) error {
+		c := command{"FT.CREATE", x.Name}
+		for _, arg := range args {
+			c = append(c, arg)
+		}
+		_, err := s.target.database(0).do(ctx, c...)
+		return err
+	}
+	err := create(slices.Concat(x.RedisOptions(), x.Args))
+	if strings.Contains(replyText(err), "Unknown argument `TOKENIZER`") { // below feature level 12, the defaults are those of Redis
+		err = create(x.Args)
+	}
+	if err != nil && !strings.Contains(replyText(err), "Index already exists") { // a retry gets this if the first reply was lost
+		return err
+	}
+	return s.runAtTarget(ctx, x.SynonymCommands())
+}
+
+// runAtTarget runs commands in database 0 of the target.
+func (s *sides) runAtTarget(ctx context.Context, commands [][][]byte) error {
+	for _, args := range commands {
+		var c command
+		for _, arg := range args {
+			c = append(c, string(arg))
+		}
+		if _, err := s.target.database(0).do(ctx, c...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // without returns the texts that are not among others.

@@ -27,9 +27,10 @@ func TestNothingOfAnIndexIsLostSilently(t *testing.T) {
 		skip, copied bool
 		want         string
 	}{
-		{field: "TEXT", synonyms: synonyms, want: `cannot build the search index "i" ("synonyms are not supported")`},
-		{field: "TEXT", synonyms: synonyms, skip: true, want: `skipped the search index "i" ("synonyms`},
-		{field: "TEXT", synonyms: synonyms, copied: true, want: `warning: redraft cannot build the search index "i" ("synonyms`},
+		{field: "NOVEL", want: `cannot build the search index "i" ("Invalid field type`},
+		{field: "NOVEL", skip: true, want: `skipped the search index "i" ("Invalid field type`},
+		{field: "NOVEL", copied: true, want: `warning: redraft cannot build the search index "i" ("Invalid field type`},
+		{field: "TEXT", synonyms: synonyms, copied: true, want: `created the search index "i"`}, // the copy lacks the synonyms
 		{field: "TEXT", want: "show TEMPORARY, PHONETIC;"},
 		{field: "TEXT", synonyms: errorReply("NOPERM no"), want: "show TEMPORARY, PHONETIC, synonyms;"},
 		{field: vector + "FLAT", want: "show TEMPORARY;"},

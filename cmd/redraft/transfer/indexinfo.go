@@ -7,9 +7,12 @@ import (
 	"strings"
 )
 
-// createArguments uses an index's FT.INFO reply to reconstruct the arguments of FT.CREATE that follow the index name. No Redis command
+// createArguments uses an index's FT.INFO reply to reconstruct the arguments of FT.CREATE that follow the index name. Only redraft
 // returns them directly.
 func createArguments(info any) []string {
+	if args := mapValue(info, "create_arguments"); args != nil {
+		return asTexts(args)
+	}
 	definition := mapValue(info, "index_definition")
 	args := append(asTexts(mapValue(info, "index_options")), counted("PREFIX", asTexts(mapValue(definition, "prefixes")))...)
 	for _, option := range [][2]string{
@@ -39,6 +42,9 @@ func fieldArguments(attribute any) []string {
 	options = options[min(6, len(options)):]
 	if get("type") == "TAG" && len(options) >= 2 && options[1] == "" { // an empty SEPARATOR, which is the default for JSON
 		options = options[2:]
+	}
+	if get("type") == "GEOSHAPE" && len(options) >= 2 { // FT.CREATE takes the value of coord_system without a name
+		options = options[1:]
 	}
 	if get("type") != "VECTOR" {
 		return append(args, options...)

@@ -19,7 +19,7 @@ func TestCreateArguments(t *testing.T) {
 		"TAG|SEPARATOR|;":                   "TAG SEPARATOR ;",
 		vector + "|INDEXMISSING":            "VECTOR HNSW 10 TYPE FLOAT16 DIM 3 DISTANCE_METRIC L2 M 8 EF_CONSTRUCTION 9 INDEXMISSING",
 		"VECTOR":                            "",
-		"GEOSHAPE|coord_system|FLAT":        "",
+		"GEOSHAPE|coord_system|FLAT":        "GEOSHAPE FLAT",
 		"NUMERIC|NOVEL":                     "",
 
 		"VECTOR|algorithm|SVS-VAMANA|data_type|FLOAT32|dim|3|distance_metric|L2|compression|GlobalSQ8|training_threshold|10240": "VECTOR " +

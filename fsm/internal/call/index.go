@@ -12,8 +12,13 @@ type IndexHooks struct {
 	// if the results are ready, and an error text if they are unusable. args are the arguments that produced the results.
 	NextRound func(args, results [][]byte) (next [][]byte, problem string)
 	Cursor    CursorOption
-	// DeletesKeys reports whether the last argument asks to delete the keys of the index.
+	// DeletesKeys reports whether the arguments ask to delete the keys of the index.
 	DeletesKeys func(args [][]byte) bool
+	// DropOnly returns the arguments that drop the index once its keys are deleted. It is set if DeletesKeys is.
+	DropOnly func(args [][]byte) [][]byte
+	// ForIndex returns the arguments with which the server runs the command. spreadTemporary says whether it names a temporary index of a
+	// sharded cluster.
+	ForIndex func(args [][]byte, spreadTemporary bool) [][]byte
 }
 
 // A CursorOption reports whether a query asks for its rows in pages of count rows. The machine still answers with all rows, and the server

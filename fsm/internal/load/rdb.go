@@ -172,17 +172,15 @@ func checkOwnership(value []byte) error {
 	return nil
 }
 
-// createIndexes creates the search indexes of the RDB file.
+// createIndexes creates the search indexes and dictionaries of the RDB file.
 func (l *Loader) createIndexes() error {
-	for _, x := range l.indexes.Take() {
-		for _, args := range x.Commands() {
-			err := source.RunForeign(l.scratch, new(source.ForeignStream), l.options.Now, args)
-			if err != nil {
-				err = l.skip(err)
-			}
-			if err != nil {
-				return err
-			}
+	for _, args := range l.indexes.TakeCommands() {
+		err := source.RunForeign(l.scratch, new(source.ForeignStream), l.options.Now, args)
+		if err != nil {
+			err = l.skip(err)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

@@ -23,6 +23,7 @@ type Copy struct {
 
 	Capacity      Capacity
 	Indexes       IndexBuilder
+	Temporary     IndexExpirer
 	Eviction      *maxmemory.Evictor
 	Acknowledged  Acknowledged
 	replicas      replicaCount

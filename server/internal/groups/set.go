@@ -62,6 +62,7 @@ func (s *Set) NewGroup(number int, m *fsm.Machine) *Copy {
 	g.Reads.copy = g
 	g.Capacity.copy = g
 	g.Indexes.copy = g
+	g.Temporary.copy = g
 	g.Ctx, g.cancel = context.WithCancel(s.node.Ctx)
 	g.Eviction = g.newEvictor()
 	g.Courier = g.newCourier()

@@ -108,7 +108,7 @@ func (c *Call) Rejected() bool { return c.Failure.IsShortage() }
 // NewCall returns the call for a data command that has passed its connection's checks. remember is set if the keys that the command reads
 // are tracked.
 func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool) Call {
-	call := c.plainCall(e, db, args, remember)
+	call := c.plainCall(e, db, c.argsForIndex(e.IndexHooks, args), remember)
 	if call.usesDocuments() {
 		call.kind = taskKind
 		call.traits = call.traits & writes

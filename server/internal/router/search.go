@@ -25,6 +25,14 @@ func (c *Call) usesDocuments() bool {
 	return h.Merge != nil || (h.DeletesKeys != nil && h.DeletesKeys(c.Args))
 }
 
+// argsForIndex returns the arguments with which a command must run, given the index that it names.
+func (c *Client) argsForIndex(h *fsm.IndexHooks, args [][]byte) [][]byte {
+	if h == nil || h.ForIndex == nil {
+		return args
+	}
+	return h.ForIndex(args, c.node.ClusterMap().IsSpread() && c.node.Machine.TemporaryIndexes().Has(string(args[1])))
+}
+
 // onIndex is the Task of a call that uses the documents of a search index, in a cluster with one group.
 func onIndex(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	result := c.do(rules{in: g}, c.plainCall(call.Info, call.DB, call.Args, false))
@@ -144,7 +152,7 @@ func (f fanOut) dropIndexes() string {
 	drop := itemCall(nil, nil, fsm.DropIndexes())
 	switch m := c.node.Machine; {
 	case !call.is(command.WholeDatabase):
-		drop = c.plainCall(call.Info, 0, call.Args[:len(call.Args)-1], false) // without DD
+		drop = c.plainCall(call.Info, 0, call.IndexHooks.DropOnly(call.Args), false)
 	case !m.HasLevel(fsm.LevelModules):
 		return ""
 	case !m.HasIndexes(): // this node may be lagging, but flushing a cluster without indexes must not fail because of group 0

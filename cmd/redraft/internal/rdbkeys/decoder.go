@@ -101,6 +101,9 @@ func (d *decoder) readEntry(e snapshot.Entry) error {
 		if d.visitor.Indexes != nil {
 			d.visitor.Indexes(d.indexes.Take())
 		}
+		if d.visitor.Dictionaries != nil {
+			d.visitor.Dictionaries(d.indexes.TakeDictionaries())
+		}
 	case snapshot.OpCommand:
 		return fmt.Errorf("a command before byte %d changes keys of the file; %s", d.in.Offset(), adviceLoad)
 	}

@@ -52,6 +52,8 @@ type Visitor struct {
 	Library func(name, code string)
 	// Indexes is called once, with the definitions of the search indexes.
 	Indexes func([]fsm.ForeignIndex)
+	// Dictionaries is called once, with the commands that fill the dictionaries of FT.SPELLCHECK.
+	Dictionaries func(commands [][][]byte)
 	// Unsupported is called for each key, library or index that redraft cannot represent, and that is therefore left out.
 	Unsupported func(Unsupported) error
 	// ModuleData is called for other data that a module keeps outside of keys, which is left out. If ModuleData is nil, such data counts as

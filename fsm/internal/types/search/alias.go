@@ -53,6 +53,7 @@ func aliasUpdateCommand(ctx *call.Context) {
 		ctx.NeedRoom(int64(len(alias)))
 		indexes.SetAlias(alias, x)
 		redefined(ctx)
+		ctx.Out.Status("OK")
 	}
 }
 
@@ -64,6 +65,7 @@ func aliasDelCommand(ctx *call.Context) {
 	} else if permitted(ctx, x.Definition(), command.Access) {
 		indexes.DeleteAlias(alias)
 		redefined(ctx)
+		ctx.Out.Status("OK")
 	}
 }
 

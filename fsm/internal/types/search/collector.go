@@ -1,30 +1,53 @@
 package search
 
 import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/foreign"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// An IndexCollector finds the search indexes in an RDB file of Redis or redraft.
-type IndexCollector struct{ found []foreign.Index }
+// An IndexCollector finds the search indexes and the dictionaries in an RDB file of Redis or redraft.
+type IndexCollector struct {
+	found        []foreign.Index
+	dictionaries []foreign.Dictionary
+	basic        bool // the feature level is below call.LevelProduction
+}
 
-// CollectIndexes makes rd read Redis' index definitions. An index that redraft cannot build is reported as unsupported content.
-// The caller must pass all auxiliary fields to ReadAux.
+// CollectIndexes makes rd read Redis' index definitions and dictionaries. An index that redraft cannot build is reported as unsupported
+// content. The caller must pass all auxiliary fields to ReadAux.
 func CollectIndexes(rd *snapshot.Reader) *IndexCollector {
 	c := new(IndexCollector)
-	rd.ReadModuleData(foreign.Accepts, func(r *snapshot.ModuleReader) (unsupported []string, err error) {
-		indexes, err := foreign.Read(r)
-		for _, x := range indexes {
-			if x.Problem != nil {
-				unsupported = append(unsupported, x.String())
-			} else {
-				c.found = append(c.found, x)
-			}
-		}
-		return unsupported, err
-	})
+	accepts := func(id snapshot.ModuleID) bool {
+		return foreign.Accepts(id) || (foreign.HasDictionaries(id) && !c.basic)
+	}
+	rd.ReadModuleData(accepts, c.readModuleData)
 	return c
+}
+
+// LimitTo makes c treat what Redis has written as unsupported if it needs a feature level for which hasLevel is false.
+func (c *IndexCollector) LimitTo(hasLevel func(level uint64) bool) {
+	c.basic = !hasLevel(call.LevelProduction)
+}
+
+func (c *IndexCollector) readModuleData(r *snapshot.ModuleReader) (unsupported []string, err error) {
+	if foreign.HasDictionaries(r.ID()) {
+		dictionaries, err := foreign.ReadDictionaries(r)
+		c.dictionaries = append(c.dictionaries, dictionaries...)
+		return nil, err
+	}
+	indexes, err := foreign.Read(r)
+	for _, x := range indexes {
+		if c.basic {
+			x = foreign.Basic(x)
+		}
+		if x.Problem != nil {
+			unsupported = append(unsupported, x.String())
+		} else {
+			c.found = append(c.found, x)
+		}
+	}
+	return unsupported, err
 }
 
 // ReadAux reads the auxiliary field that holds redraft's indexes, and ignores all others.
@@ -43,6 +66,9 @@ func (c *IndexCollector) ReadAux(name string, value []byte) error {
 	for _, x := range indexes.All() {
 		c.found = append(c.found, foreign.Of(x.Definition(), aliases[x.Name()]))
 	}
+	for name, words := range indexes.Dictionaries().All() {
+		c.dictionaries = append(c.dictionaries, foreign.Dictionary{Name: name, Words: words})
+	}
 	return nil
 }
 
@@ -51,4 +77,21 @@ func (c *IndexCollector) ReadAux(name string, value []byte) error {
 func (c *IndexCollector) Take() (indexes []foreign.Index) {
 	indexes, c.found = c.found, nil
 	return indexes
+}
+
+// TakeDictionaries returns the FT.DICTADD commands for the dictionaries that were found since the previous call.
+func (c *IndexCollector) TakeDictionaries() (commands [][][]byte) {
+	for _, d := range c.dictionaries {
+		commands = append(commands, d.Commands()...)
+	}
+	c.dictionaries = nil
+	return commands
+}
+
+// TakeCommands returns the commands that create what Take and TakeDictionaries would return.
+func (c *IndexCollector) TakeCommands() (commands [][][]byte) {
+	for _, x := range c.Take() {
+		commands = append(commands, x.Commands()...)
+	}
+	return append(commands, c.TakeDictionaries()...)
 }

@@ -31,12 +31,13 @@ func Component() machine.Component {
 			Module: command.Module{Name: "search", Version: 80600, Category: "search"},
 			Level:  call.LevelModules,
 			Commands: func() []*command.Spec {
-				return slices.Concat(replicated(defineCommands()), replicated(aliasCommands()), queryCommands(), deleteCommands())
+				return slices.Concat(replicated(defineCommands()), dropCommands(), replicated(aliasCommands()), replicated(wordCommands()),
+					queryCommands(), deleteCommands())
 			},
 			Examples: examples(),
 		},
-		Commands:   indexCommands,
 		Parameters: parameters,
+		Commands:   func() []*command.Spec { return append(indexCommands(), temporaryCommands()...) },
 		Section: state.Section{
 			New: func(*state.State) any { return new(store) },
 			Fields: []state.Field{
@@ -69,9 +70,9 @@ func indexesOf(st *state.State) *catalog.Catalog { return &state.Of[store](st).i
 // HasIndexes reports whether a state has search indexes.
 func HasIndexes(st *state.State) bool { return len(indexesOf(st).All()) > 0 }
 
-// Definitions returns the value of the auxiliary snapshot field FieldIndexes, or nil if there are no indexes.
+// Definitions returns the value of the auxiliary snapshot field FieldIndexes, or nil if there are neither indexes nor dictionaries.
 func Definitions(st *state.State) []byte {
-	if !HasIndexes(st) {
+	if indexesOf(st).IsEmpty() {
 		return nil
 	}
 	return indexesOf(st).Encode()
@@ -80,9 +81,9 @@ func Definitions(st *state.State) []byte {
 // Rebuild empties all indexes, and restarts their scans of database 0.
 func Rebuild(st *state.State) { indexesOf(st).Rebuild(st.Databases[0]) }
 
-// DropAll deletes all indexes.
+// DropAll deletes all indexes and dictionaries.
 func DropAll(st *state.State) {
-	if HasIndexes(st) {
+	if !indexesOf(st).IsEmpty() {
 		indexesOf(st).DropAll()
 		st.SharedChanged()
 	}

@@ -2,6 +2,7 @@ package search
 
 import (
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -10,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
 // defineFlags are the flags of the commands that change definitions or aliases.
@@ -21,15 +23,12 @@ func defineCommands() []*command.Spec {
 		{Name: "ft.create", Usage: "index:string [option [option ...]] SCHEMA field definition [definition ...]", Since: "8.0.0",
 			Summary: "Create a search index over hashes or JSON documents", Complexity: "O(N) for N keys, in the background",
 			Flags: defineFlags | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: redefining(createCommand),
-			Differs: "Queries wait until the existing keys are indexed. [Some options](search-queries.md) are refused."},
+			Replicate: call.Replicator(replicateCreate),
+			Differs:   "Queries wait until the existing keys are indexed. More characters [separate words](search-text.md#words)."},
 		{Name: "ft.alter", Usage: "index:string [SKIPINITIALSCAN] SCHEMA ADD field definition [definition ...]", Since: "8.0.0",
 			Summary: "Add fields to a search index", Complexity: "O(N) for N keys, in the background",
 			Flags: defineFlags | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: redefining(alterCommand),
 			Differs: "Queries wait until the existing keys are indexed."},
-		{Name: "ft.dropindex", Usage: "index:string [DD]", Since: "8.0.0",
-			Summary: "Delete a search index and, with DD, its keys", Complexity: "O(1), or O(N) for N deleted keys",
-			Flags: defineFlags, Categories: command.CatDangerous, Spread: shared, Hooks: &call.IndexHooks{DeletesKeys: deletesKeys},
-			Handler: call.Handler(dropCommand), Differs: "In a sharded cluster, DD is not atomic."},
 		{Name: "ft._list", Since: "8.0.0", Summary: "List the search indexes", Complexity: "O(N) for N indexes",
 			Flags: command.ReadOnly, Spread: shared, Handler: call.Handler(listCommand)},
 	}
@@ -48,13 +47,12 @@ func redefining(handler call.Handler) call.Handler {
 	}
 }
 
-// redefined finishes a command that has changed definitions or aliases: it starts building the indexes, and replies OK.
+// redefined finishes a command that has changed definitions or aliases: it starts building the indexes.
 func redefined(ctx *call.Context) {
 	outer := machine.ContextOf(ctx)
 	outer.State.SharedChanged()
 	BeginBuilding(outer)
 	ctx.Result.Changes++
-	ctx.Out.Status("OK")
 }
 
 // spendParsing counts the work of parsing args as an index definition and creating the index.
@@ -64,10 +62,35 @@ func spendParsing(ctx *call.Context, args [][]byte) {
 	}
 }
 
+// defaultsFor returns what a new definition takes from the cluster. An index of another server keeps that server's rules.
+func defaultsFor(ctx *call.Context) schema.Defaults {
+	d := schema.Defaults{Analysis: schema.RedisAnalysis(), Basic: ctx.State.Level < call.LevelProduction}
+	if !d.Basic && !ctx.State.Foreign {
+		values := &machine.ContextOf(ctx).State.Settings
+		d.Analysis = schema.Analysis{
+			Tokenizer:   text.UnicodeTokenizer,
+			MinStemmed:  int(min(values.Int(paramMinStem), math.MaxInt32)),
+			MinPhonetic: int(min(values.Int(paramMinPhonetic), math.MaxInt32)),
+			ValueGap:    int(min(values.Int(paramValueGap), schema.MaxValueGap)),
+		}
+	}
+	return d
+}
+
+// replicateCreate sends FT.CREATE to the replicas. If the index has other rules than Redis, it spells out the definition, because a replica
+// does not apply this cluster's defaults.
+func replicateCreate(ctx *call.Context) {
+	args := ctx.Args[1:]
+	if x := indexesFor(ctx).Named(string(args[0])); x != nil && x.Definition().Analysis != schema.RedisAnalysis() {
+		args = x.Definition().Args()
+	}
+	send(ctx, ctx.Spec.Name, args...)
+}
+
 func createCommand(ctx *call.Context) {
 	spendParsing(ctx, ctx.Args)
 	indexes := indexesFor(ctx)
-	def, err := schema.Parse(ctx.Args[1:])
+	def, err := schema.Create(ctx.Args[1:], defaultsFor(ctx))
 	switch {
 	case ctx.DBNumber != 0:
 		ctx.Out.Error(errCreateDatabase)
@@ -79,8 +102,9 @@ func createCommand(ctx *call.Context) {
 		ctx.Out.Error(errTooMany("indexes"))
 	case permitted(ctx, def, command.Access):
 		ctx.NeedRoom(def.Bytes() + index.EmptyBytes(def))
-		indexes.Create(def)
+		indexes.Create(def, ctx.Now)
 		redefined(ctx)
+		ctx.Out.Status("OK")
 	}
 }
 
@@ -90,7 +114,7 @@ func alterCommand(ctx *call.Context) {
 		return
 	}
 	spendParsing(ctx, slices.Concat(x.Definition().Args(), ctx.Args))
-	def, err := x.Definition().Alter(ctx.Args[2:])
+	def, err := x.Definition().Alter(ctx.Args[2:], defaultsFor(ctx))
 	switch {
 	case errors.As(err, new(schema.DuplicateError)):
 		conflict(ctx, err.Error())
@@ -100,6 +124,7 @@ func alterCommand(ctx *call.Context) {
 		ctx.NeedRoom(def.Bytes() + index.EmptyBytes(def))
 		indexesFor(ctx).Alter(x, def, !command.IsWord(ctx.Args[2], "SKIPINITIALSCAN"))
 		redefined(ctx)
+		ctx.Out.Status("OK")
 	}
 }
 

@@ -14,8 +14,12 @@ func deleteCommands() []*command.Spec {
 }
 
 func deleteCommand(ctx *call.Context) {
-	switch options := ctx.Args[3:]; {
-	case len(options) > 1 || (len(options) == 1 && !command.IsWord(options[0], "DD")):
+	options := ctx.Args[3:]
+	if lacksOption(options) && ctx.State.Level >= call.LevelProduction {
+		options = nil
+	}
+	switch {
+	case len(options) > 0 && !hasOption(options, "DD"):
 		ctx.Out.Error(errArgument)
 	case indexesFor(ctx).Find(string(ctx.Args[1])) == nil:
 		ctx.Out.Error(errUnknownIndex)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/lexicon"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/request"
 )
 
@@ -25,6 +26,10 @@ const (
 
 func errNoIndex(name []byte) string {
 	return "No such index " + call.Quoted(name[:min(len(name), maxAliasLen)])
+}
+
+func errNoSuchIndex(name []byte) string {
+	return call.Quoted(name[:min(len(name), maxAliasLen)]) + ": no such index"
 }
 
 // Errors after which the server retries a query. These errors, and the rest in this file, do not exist in Redis.
@@ -58,4 +63,12 @@ func errTooMany(what string) string {
 
 func errLongAlias() string {
 	return fmt.Sprintf("ERR An alias may have at most %d bytes", maxAliasLen)
+}
+
+func errLongWord() string {
+	return fmt.Sprintf("ERR A word, and the name of a dictionary or a group of synonyms, may have at most %d bytes", lexicon.MaxWord)
+}
+
+func errManyWords() string {
+	return fmt.Sprintf("ERR All dictionaries and synonyms together may take at most %d bytes", lexicon.MaxBytes)
 }

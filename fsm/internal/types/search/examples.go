@@ -12,6 +12,6 @@ func examples() datatype.Examples {
 		"ft.create":    {"new SCHEMA text TEXT"}, "ft.alter": {"i SCHEMA ADD text AS more TEXT"}, "ft.dropindex": {"i DD"},
 		"ft.aliasadd": {"other i"}, "ft.aliasupdate": {"alias i"}, "ft.aliasdel": {"alias"}, "ft.aliaslist": {"i"},
 		"ft.spellcheck": {"i wurd12 DISTANCE 2"}, "ft.profile": {"i SEARCH QUERY many"}, "ft.mget": {"i doc:1 doc:2"},
-		"ft.del": {"i doc:3"},
+		"ft.del": {"i doc:3"}, "ft.drop": {"i"}, "ft.synupdate": {"i group many word#"}, "ft.syndump": {"i"},
 	}}
 }

@@ -16,9 +16,9 @@ const roomWithoutLimit = 4 << 20
 // limits returns the limits that apply at st's feature level, given that the indexes may grow by room bytes.
 func limits(st *state.State, room int64) catalog.Limits {
 	if st.Level < call.LevelProduction {
-		return catalog.Limits{Room: headroom.UnlimitedRoom}
+		return catalog.Limits{Room: headroom.UnlimitedRoom, Level: st.Level}
 	}
-	return catalog.Limits{Room: room, CountsOverhead: true}
+	return catalog.Limits{Room: room, Level: st.Level}
 }
 
 // roomOfItem returns the number of bytes by which the running log item may grow the indexes. The result may be negative. The limit also

@@ -20,6 +20,7 @@ type Search struct {
 	// These describe the state after the last entry.
 	building   atomic.Bool  // an index is incomplete
 	indexed    atomic.Bool  // there are indexes
+	temporary  atomic.Bool  // there are temporary indexes
 	cacheBytes atomic.Int64 // see CacheBytes
 }
 
@@ -54,6 +55,7 @@ func (s *Search) indexes() *catalog.Catalog { return indexesOf(s.machine.State()
 func (s *Search) publish() {
 	s.building.Store(s.indexes().Building())
 	s.indexed.Store(len(s.indexes().All()) > 0)
+	s.temporary.Store(len(s.indexes().Temporary()) > 0)
 	if s.machine.State().Level >= call.LevelProduction {
 		s.cacheBytes.Store(s.indexes().Bytes())
 	} else {
@@ -67,11 +69,11 @@ func (s *Search) CacheBytes() int64 { return s.cacheBytes.Load() }
 // Building reports whether an index is incomplete. The leader must then propose BuildIndexes. It takes no lock.
 func (s *Search) Building() bool { return s.building.Load() }
 
-// Exist reports whether there are indexes. It waits for the read lock.
+// Exist reports whether there are indexes or dictionaries. It waits for the read lock.
 func (s *Search) Exist() bool {
 	s.machine.RLock()
 	defer s.machine.RUnlock()
-	return HasIndexes(s.machine.State())
+	return !s.indexes().IsEmpty()
 }
 
 // MayGrow reports whether a command may add to the indexes. It takes no lock.
@@ -127,7 +129,7 @@ func (s *Search) fork(fork *state.State, calls []machine.Call) {
 }
 
 func (s *Search) digest(sum *keyspace.Digest) {
-	if indexes := s.indexes(); len(indexes.All()) > 0 {
+	if indexes := s.indexes(); !indexes.IsEmpty() {
 		sum.Mix(indexes.Encode())
 		indexes.SaveContents(sum.Mix)
 	}

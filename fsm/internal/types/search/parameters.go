@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/request"
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
@@ -63,11 +64,11 @@ func effectiveParameters() []*parameter.Spec {
 		{Name: paramExpansions, Kind: parameter.Int, Default: "9223372036854775807", Min: 1, Max: math.MaxInt64,
 			Help: "the number of terms to which a pattern in a query expands; the default is no limit"},
 		{Name: paramMinStem, Kind: parameter.Int, Default: "4", Min: 2, Max: math.MaxUint32,
-			Help: "the length of the shortest word that is indexed with its stem"},
+			Help: "the length of the shortest word that a new index stores with its stem"},
 		{Name: paramMinPhonetic, Kind: parameter.Int, Default: "3", Min: 1, Max: math.MaxInt64,
-			Help: "the length of the shortest word that a PHONETIC field indexes by its sound"},
+			Help: "the length of the shortest word that a new index stores with its sound, in a PHONETIC field"},
 		{Name: paramValueGap, Kind: parameter.Int, Default: "100", Max: math.MaxUint32,
-			Help: "the distance in words between the values of a JSON array in a TEXT field"},
+			Help: "the distance in words between the values of a JSON array in a TEXT field of a new index; more than 1000 counts as 1000"},
 		{Name: "search-cursor-max-idle", Kind: parameter.Int, Default: "300000", Min: 1, Max: math.MaxInt64, Usage: "ms",
 			Help: "the default and the maximum of a cursor's MAXIDLE; more than a day counts as a day"},
 		{Name: "search-index-cursor-limit", Kind: parameter.Int, Default: "10000", Max: math.MaxInt64,
@@ -180,4 +181,13 @@ func requestSettings(ctx *call.Context) request.Settings {
 		AggregateGroups:  int(values.Int(paramAggregateGroups)),
 		TimeoutMS:        int(min(values.Int(paramTimeout), math.MaxInt32)),
 	}
+}
+
+// patternLimits returns the limits on the patterns in a query.
+func patternLimits(ctx *call.Context) query.PatternLimits {
+	st := machine.ContextOf(ctx).State
+	if st.Level < call.LevelProduction {
+		return query.PatternLimits{}
+	}
+	return query.PatternLimits{MinAffix: st.Settings.Int(paramMinPrefix), MaxTerms: st.Settings.Int(paramExpansions)}
 }

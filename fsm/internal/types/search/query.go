@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/request"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -30,8 +31,7 @@ func queryCommands() []*command.Spec {
 			Summary: "Run a query, and report what each group has done for it", Complexity: "O(N) for N matching documents",
 			Differs: "It reports matches, rows and work instead of times and iterators."}),
 		reader{Command: request.SpellCheck, missing: errNoIndex}.declare(command.Spec{Name: "ft.spellcheck", Usage: usage,
-			Summary: "Suggest words for those of a query that no document has", Complexity: "O(N + M) for N words and M documents with similar ones",
-			Differs: "There are no dictionaries, so TERMS is refused. DISTANCE is at most 3."}),
+			Summary: "Suggest words for those of a query that no document has", Complexity: "O(N + M) for N words and M documents with similar ones"}),
 		reader{Command: request.MGet, missing: unknown}.declare(command.Spec{Name: "ft.mget", Usage: "index:string document [document ...]",
 			Summary: "Return documents if a search index has them", Complexity: "O(N) for N documents"}),
 		reader{Command: request.TagValues, missing: unknown}.declare(command.Spec{Name: "ft.tagvals", Usage: "index:string field",
@@ -49,9 +49,14 @@ func queryCommands() []*command.Spec {
 func onDefinition(answer func(*call.Context, request.Target)) call.Handler {
 	return func(ctx *call.Context) {
 		if x := lookup(ctx, ctx.Args[1], errNoIndex(ctx.Args[1])); x != nil {
-			answer(ctx, request.Target{Index: x.Index, Settings: requestSettings(ctx)})
+			answer(ctx, targetOf(ctx, x))
 		}
 	}
+}
+
+func targetOf(ctx *call.Context, x *catalog.Index) request.Target {
+	return request.Target{Index: x.Index, Progress: x.Progress(ctx.DB), Dictionaries: indexesFor(ctx).Dictionaries(),
+		Settings: requestSettings(ctx), Patterns: patternLimits(ctx)}
 }
 
 // A reader is a command that reads the documents of an index.
@@ -77,7 +82,7 @@ func (r reader) handle(ctx *call.Context) {
 	if x == nil {
 		return
 	}
-	target := request.Target{Index: x.Index, Progress: x.Progress(ctx.DB), Settings: requestSettings(ctx)}
+	target := targetOf(ctx, x)
 	switch {
 	case x.Building() && !r.whileBuilding:
 		ctx.Out.Error(errBuilding(ctx))

@@ -4,6 +4,7 @@
 // The main packages below this one are, from the bottom up:
 //
 //	text, vector          words and stems; nearest neighbors
+//	shape, lexicon        polygons; synonyms and dictionaries
 //	expr, schema, query   the languages of APPLY, FT.CREATE and queries
 //	index                 one index: tracks changes to keys, and finds the documents that match a query
 //	pipeline, highlight   the stages of aggregations; highlighting and summarizing of text fields
@@ -24,19 +25,19 @@ import (
 )
 
 // replicated arranges for the writes among specs to be sent to Redis replicas with their original arguments, and returns specs. It skips
-// FT.DROPINDEX, whose handler sends the command itself.
+// those that already say what to send.
 func replicated(specs []*command.Spec) []*command.Spec {
 	for _, s := range specs {
-		if s.IsWrite() && s.Hooks.(*call.IndexHooks).DeletesKeys == nil {
-			s.Replicate = call.Replicator(func(ctx *call.Context) { send(ctx, ctx.Args[1:]...) })
+		if s.IsWrite() && s.Replicate == nil {
+			s.Replicate = call.Replicator(func(ctx *call.Context) { send(ctx, ctx.Spec.Name, ctx.Args[1:]...) })
 		}
 	}
 	return specs
 }
 
-// send sends the current command with args to the Redis replicas. It wraps the command in a PING, which Redis ignores and redraft unwraps.
-func send(ctx *call.Context, args ...[]byte) {
-	ctx.Send("PING", foreign.Wrap(ctx.Spec.Name, args...))
+// send sends a command to the Redis replicas. It wraps the command in a PING, which Redis ignores and redraft unwraps.
+func send(ctx *call.Context, name string, args ...[]byte) {
+	ctx.Send("PING", foreign.Wrap(name, args...))
 }
 
 // indexesFor returns the indexes of the state that a command runs on.
@@ -58,6 +59,7 @@ func lookup(ctx *call.Context, name []byte, errNotFound string) *catalog.Index {
 	case ctx.DBNumber != 0:
 		ctx.Out.Error(errDatabase)
 	case permitted(ctx, x.Definition(), command.Access):
+		x.NoteUse()
 		return x
 	}
 	return nil

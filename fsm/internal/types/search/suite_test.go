@@ -1,10 +1,12 @@
 package search_test
 
 import (
+	"math"
 	"testing"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/internal/componenttest"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/types/search"
 	"github.com/redraftdb/redraft/fsm/parameter"
 )
@@ -31,6 +33,15 @@ func TestSuite(t *testing.T) {
 		l.Do("FT.ALIASADD first i")
 		l.Do("FT.ALIASUPDATE second i")
 		l.Do("FT.ALIASDEL first")
+		l.Do("FT.ALTER i SCHEMA ADD name AS sound TEXT PHONETIC dm:en area GEOSHAPE FLAT")
+		l.Do("HSET p:4 name hut area 'POLYGON((0 0,0 2,2 2,0 0))'")
+		l.Do("HSET p:5 area nowhere")
+		l.Do("FT.SYNUPDATE i clothes hat shoe")
+		l.Do("FT.DICTADD words rat rod")
+		l.Do("FT.DICTDEL words rod")
+		l.Do("FT.SYNDUMP i")
+		l.Do("FT.DICTDUMP words")
+		l.Do("FT.SEARCH i 'hat @area:[CONTAINS $p]' PARAMS 2 p 'POINT(0.5 1)' DIALECT 2")
 
 		l.Do("FT._LIST")
 		l.Do("FT.ALIASLIST i")
@@ -39,7 +50,7 @@ func TestSuite(t *testing.T) {
 		l.Do("FT.AGGREGATE i * GROUPBY 1 @name REDUCE COUNT 0")
 		l.Do("FT.HYBRID i SEARCH red VSIM @v $p PARAMS 2 p ad")
 		l.Do("FT.PROFILE i SEARCH QUERY red")
-		l.Do("FT.SPELLCHECK i rad")
+		l.Do("FT.SPELLCHECK i rad TERMS INCLUDE words")
 		l.Do("FT.MGET i p:1")
 		l.Do("FT.TAGVALS i tags")
 		l.Do("FT.EXPLAIN i red")
@@ -54,6 +65,17 @@ func TestSuite(t *testing.T) {
 		l.Wait(time.Second)
 		l.Do("FT.DEL i p:3")
 		l.Do("FT.DROPINDEX i")
+		l.Do("FT.CREATE j PREFIX 1 none: SCHEMA name TEXT")
+		l.Do("FT.DROP j")
+
+		l.Do("FT.CREATE j TEMPORARY 5 SCHEMA name TEXT")
+		l.Wait(time.Second)
+		l.Apply(search.Of(l.Machine()).Temporary().TakeUses())
+		l.Wait(5 * time.Second)
+		l.Apply(machine.Item("redraft-swept-indexes", "0-16383", "1"))
+		l.Apply(search.ExpireIndexes(math.MaxInt64))
+		l.Want("DBSIZE", ":0")
+
 		l.Do("FT.CREATE j SCHEMA name TEXT")
 		l.Apply(search.DropIndexes())
 		l.Do("FT.CREATE k SCHEMA name TEXT")

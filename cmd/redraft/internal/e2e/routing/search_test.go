@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"time"
 	"fmt"
 	"strings"
 	"testing"
@@ -53,6 +54,42 @@ func useIndex(t *harness.T, nodes []*harness.Node) {
 	nodes[1].MustAll("FT.CREATE i SCHEMA n NUMERIC", "FLUSHDB")
 	expectAnswer(t, nodes[2], "FT._LIST", "[]")
 	nodes[3].ExpectError("No such index", "FT.SEARCH", "i", "*")
+}
+
+// TestTemporaryIndex: queries on any node keep the index alive. Afterwards its keys go in all groups.
+func TestTemporaryIndex(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		c := t.StartSpread(4)
+		const create = "FT.CREATE i TEMPORARY 4 PREFIX 1 doc: SCHEMA n NUMERIC"
+		c.Nodes[0].MustAll("SET other 1", create)
+		fillDocuments(t, c.Nodes[0])
+		for i := range 8 {
+			time.Sleep(3 * time.Second)
+			expectAnswer(t, c.Nodes[i%4], "FT.SEARCH i * LIMIT 0 0", "[3000]")
+		}
+		time.Sleep(15 * time.Second)
+		expectAnswer(t, c.Nodes[1], "KEYS *", "[other]")
+		expectAnswer(t, c.Nodes[2], "FT._LIST", "[]")
+
+		for _, drop := range []string{"FT.DROPINDEX i", "FT.DROP i"} {
+			c.Nodes[0].MustAll(create, "HSET doc:1 n 1", "HSET doc:2 n 1", "HSET doc:3 n 1", "HSET doc:4 n 1")
+			expectAnswer(t, c.Nodes[3], drop, "OK")
+			expectAnswer(t, c.Nodes[1], "KEYS *", "[other]")
+		}
+	})
+}
+
+// TestWordsReachAllGroups: each group has the synonyms and the dictionaries.
+func TestWordsReachAllGroups(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		c := t.StartSpread(3)
+		c.Nodes[0].MustAll("FT.CREATE i SCHEMA text TEXT", "FT.SYNUPDATE i g many lots", "FT.DICTADD d money")
+		fillDocuments(t, c.Nodes[1])
+		expectAnswer(t, c.Nodes[2], "FT.SEARCH i lots LIMIT 0 0", "[3000]")
+		expectAnswer(t, c.Nodes[2], "FT.SPELLCHECK i mony TERMS INCLUDE d", "[[TERM mony [[1 many] [0 money]]]]")
+		c.Nodes[1].MustAll("FT.DROPINDEX i", "FLUSHALL")
+		expectAnswer(t, c.Nodes[2], "FT.DICTDUMP d", "[]")
+	})
 }
 
 func readCursor(t *harness.T, p, other *harness.Node) {

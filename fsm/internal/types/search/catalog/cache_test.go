@@ -27,7 +27,7 @@ func saveIndexes(t *testing.T, word, stateName string) saved {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Create(def)
+		c.Create(def, 0)
 	}
 	s := saved{db: keyspace.New(1), definitions: c.Encode()}
 	for i := range 20 {

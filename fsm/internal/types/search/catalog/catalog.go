@@ -18,31 +18,35 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/lexicon"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
 // MaxIndexes limits the number of indexes, and the number of aliases.
 const MaxIndexes = 1000
 
-// A Catalog is a set of indexes. The zero value is empty. It has one writer, or any number of readers.
+// A Catalog is a set of indexes and dictionaries. The zero value is empty. It has one writer, or any number of readers.
 type Catalog struct {
-	indexes  []*Index  // sorted by name
-	aliases  []Alias   // sorted by name
-	revision uint64    // incremented whenever an index is created or altered
-	changed  [][]byte  // changed keys that Update has yet to index
-	overhead int64     // units of work that the next Update reports; see Limits.CountsOverhead
-	prefixes *prefixes // of all indexes; nil in a frozen copy, and if there has been no index
-	covering []*Index  // a buffer for the result of prefixes.appendCovering
-	building int       // number of indexes whose scans are running
-	total    sizes     // of all indexes and aliases
+	indexes      []*Index // sorted by name
+	aliases      []Alias  // sorted by name
+	dictionaries lexicon.Lists
+	temporary    []*Index  // the temporary ones among indexes; nil in a frozen copy
+	revision     uint64    // incremented whenever an index is created or altered, or a dictionary changes
+	changed      [][]byte  // changed keys that Update has yet to index
+	overhead     int64     // units of work that the next Update reports; see Limits.countsOverhead
+	prefixes     *prefixes // of all indexes; nil in a frozen copy, and if there has been no index
+	covering     []*Index  // a buffer for the result of prefixes.appendCovering
+	building     int       // number of indexes whose scans are running
+	total        sizes     // of all indexes and aliases
 }
 
 // An Index is an index.Index together with the catalog's bookkeeping for it.
 type Index struct {
 	*index.Index
 	revisions
-	scan  scan
-	sizes sizes
+	scan      scan
+	sizes     sizes
+	temporary *temporary // nil unless the index is TEMPORARY
 }
 
 // revisions are values of Catalog.revision. They are the same in all groups.
@@ -63,6 +67,19 @@ func (x *Index) Revision() uint64 { return x.altered }
 
 // All returns the indexes, sorted by name. The caller must not change the result.
 func (c *Catalog) All() []*Index { return c.indexes }
+
+// IsEmpty reports whether there are neither indexes nor dictionaries.
+func (c *Catalog) IsEmpty() bool { return len(c.indexes) == 0 && c.dictionaries.Len() == 0 }
+
+// Dictionaries returns the dictionaries of FT.SPELLCHECK.
+func (c *Catalog) Dictionaries() lexicon.Lists { return c.dictionaries }
+
+// SetDictionaries replaces the dictionaries.
+func (c *Catalog) SetDictionaries(dictionaries lexicon.Lists) {
+	c.dictionaries = dictionaries
+	c.revision++
+	c.addUp()
+}
 
 // Aliases returns the aliases, sorted by name. The caller must not change the result.
 func (c *Catalog) Aliases() []Alias { return c.aliases }
@@ -99,9 +116,12 @@ func (c *Catalog) Find(name string) *Index {
 	return c.Aliased(name)
 }
 
-// Create adds an index. Its name must not be in use.
-func (c *Catalog) Create(def *schema.Definition) {
+// Create adds an index. Its name must not be in use. now is the time in ms since the epoch.
+func (c *Catalog) Create(def *schema.Definition, now int64) {
 	x := &Index{Index: index.New(def)}
+	if def.MaxIdle > 0 {
+		x.temporary = newTemporary(lease{lastUse: now})
+	}
 	c.revise(x, !def.SkipInitialScan)
 	x.created = x.altered
 	i, _ := c.findIndex(def.Name)
@@ -119,7 +139,8 @@ func (c *Catalog) insert(i int, x *Index) {
 	c.prefixes.add(x)
 }
 
-// Alter gives an index a definition with more fields. Without rescan, a key's new fields are indexed only when it next changes.
+// Alter gives an index a definition with more fields or other synonyms. Without rescan, a key's new fields are indexed only when it next
+// changes.
 func (c *Catalog) Alter(x *Index, def *schema.Definition, rescan bool) {
 	x.Extend(def)
 	c.revise(x, rescan)
@@ -144,7 +165,7 @@ func (c *Catalog) Drop(x *Index) {
 	c.addUp()
 }
 
-// DropAll removes all indexes and aliases.
+// DropAll removes all indexes, aliases and dictionaries.
 func (c *Catalog) DropAll() { *c = Catalog{revision: c.revision} }
 
 // SetAlias makes alias refer to x. If the alias already exists, it is reassigned.
@@ -163,9 +184,13 @@ func (c *Catalog) DeleteAlias(alias string) {
 
 // Freeze returns a copy that may be read while c changes. Other goroutines may read c during the call, but must not call Freeze.
 func (c *Catalog) Freeze() Catalog {
-	frozen := Catalog{aliases: slices.Clone(c.aliases), revision: c.revision, building: c.building, total: c.total}
+	frozen := Catalog{aliases: slices.Clone(c.aliases), dictionaries: c.dictionaries, revision: c.revision, building: c.building, total: c.total}
 	for _, x := range c.indexes {
-		frozen.indexes = append(frozen.indexes, &Index{x.Freeze(), x.revisions, x.scan, x.sizes})
+		copied := &Index{Index: x.Freeze(), revisions: x.revisions, scan: x.scan, sizes: x.sizes}
+		if x.IsTemporary() {
+			copied.temporary = new(*x.temporary)
+		}
+		frozen.indexes = append(frozen.indexes, copied)
 	}
 	return frozen
 }

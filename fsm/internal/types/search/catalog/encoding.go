@@ -4,10 +4,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/lexicon"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -22,7 +25,7 @@ func appendNumbers(dst []byte, numbers ...uint64) []byte {
 	return dst
 }
 
-// Encode returns the definitions and the aliases. The result is empty if there has never been an index.
+// Encode returns everything but the contents of the indexes. The result is empty if there has never been an index or a dictionary.
 func (c *Catalog) Encode() []byte {
 	if c.revision == 0 {
 		return nil
@@ -39,7 +42,48 @@ func (c *Catalog) Encode() []byte {
 	for _, a := range c.aliases {
 		b = wire.AppendBytes(wire.AppendBytes(b, a.Name), a.Index)
 	}
+	if c.total.words > 0 || slices.ContainsFunc(c.indexes, (*Index).IsTemporary) { // earlier feature levels have neither
+		b = c.appendExtension(b)
+	}
 	return b
+}
+
+// appendExtension appends the dictionaries, and the synonyms and the lease of each index.
+func (c *Catalog) appendExtension(b []byte) []byte {
+	b = c.dictionaries.Append(b)
+	for _, x := range c.indexes {
+		b = x.Definition().Synonyms.Groups().Append(b)
+		switch {
+		case !x.IsTemporary():
+		case x.Expired():
+			b = wire.AppendBytes(appendNumbers(b, uint64(x.temporary.lastUse), 1), x.temporary.swept.String())
+		default:
+			b = appendNumbers(b, uint64(x.temporary.lastUse), 0)
+		}
+	}
+	return b
+}
+
+// readExtension reads what appendExtension has written.
+func (c *Catalog) readExtension(r *wire.Reader) (err error) {
+	c.dictionaries = lexicon.ReadLists(r)
+	for _, x := range c.indexes {
+		x.Extend(x.Definition().WithSynonyms(lexicon.NewSynonyms(lexicon.ReadLists(r))))
+		x.measure()
+		if !x.IsTemporary() {
+			continue
+		}
+		l := &x.temporary.lease
+		l.lastUse = int64(r.Uvarint())
+		l.expired = r.Uvarint() != 0
+		if l.expired {
+			l.swept, err = slots.Parse(string(r.Bytes()))
+		}
+		if err != nil {
+			return errFormat
+		}
+	}
+	return nil
 }
 
 // Decode parses the output of Encode. The returned indexes are empty. Those that have ever required a scan are set to scan from the start.
@@ -66,7 +110,10 @@ func Decode(b []byte) (c Catalog, err error) {
 		}
 		c.aliases = append(c.aliases, a)
 	}
-	if !r.Done() {
+	if r.Len() > 0 || slices.ContainsFunc(c.indexes, (*Index).IsTemporary) {
+		err = c.readExtension(&r)
+	}
+	if err != nil || !r.Done() {
 		return Catalog{}, errFormat
 	}
 	c.addUp()
@@ -87,12 +134,15 @@ func decodeIndex(r *wire.Reader) (*Index, error) {
 		return nil, fmt.Errorf("the definition of the index %.64q: %w", args[0], err)
 	}
 	x := &Index{Index: index.New(def), revisions: revs, scan: scan{running: revs.scanned != 0}}
+	if def.MaxIdle > 0 {
+		x.temporary = newTemporary(lease{})
+	}
 	x.measure()
 	return x, nil
 }
 
-// Adopt replaces the definitions and aliases with those of next, which must come from Decode. An index that is in both catalogs keeps its
-// contents.
+// Adopt replaces the definitions, aliases and dictionaries with those of next, which must come from Decode. An index that is in both
+// catalogs keeps its contents.
 func (c *Catalog) Adopt(next Catalog) {
 	for _, x := range next.indexes {
 		old := c.Named(x.Name())
@@ -103,6 +153,9 @@ func (c *Catalog) Adopt(next Catalog) {
 			old.Extend(x.Definition())
 		}
 		x.Index = old.Index
+		if x.IsTemporary() && old.IsTemporary() {
+			x.temporary.used = old.temporary.used
+		}
 		next.resized(x)
 		if old.scanned == x.scanned {
 			next.setScan(x, old.scan)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
@@ -20,7 +21,7 @@ func createWithPrefixes(t *testing.T, c *Catalog, name string, prefixes ...strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Create(def)
+	c.Create(def, 0)
 }
 
 // TestCovering compares the tree of prefixes with a scan of all indexes, and with a tree that has another history.
@@ -56,7 +57,7 @@ func TestOtherIndexesCostNothing(t *testing.T) {
 			createWithPrefixes(t, &c, fmt.Sprint(i), fmt.Sprintf("doc%d:", i))
 		}
 		c.KeyChanged([]byte(key))
-		return c.Update(keyspace.New(1), Limits{CountsOverhead: true})
+		return c.Update(keyspace.New(1), Limits{Level: call.LevelProduction})
 	}
 	for _, key := range []string{"unrelated", "doc0:a"} {
 		if one, many := work(1, key), work(MaxIndexes, key); many > 3*one {

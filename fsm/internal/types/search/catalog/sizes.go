@@ -9,6 +9,7 @@ import (
 // every index to get them.
 type sizes struct {
 	contents, definitions int64 // bytes
+	words                 int64 // the part of definitions that synonyms and dictionaries take
 	fields                int64
 	prefixes              int64
 	prefixBytes           int64 // the total length of one index's prefixes; not added up for the catalog
@@ -18,22 +19,28 @@ type sizes struct {
 func (x *Index) measure() {
 	def := x.Definition()
 	x.sizes = sizes{contents: x.Bytes(), definitions: def.Bytes(), fields: int64(len(def.Fields)), prefixes: int64(len(def.Prefixes))}
+	x.sizes.words = def.Synonyms.Bytes()
 	for _, p := range def.Prefixes {
 		x.sizes.prefixBytes += int64(len(p))
 	}
 }
 
-// addUp updates c.total and c.building.
+// addUp updates c.total, c.building and c.temporary.
 func (c *Catalog) addUp() {
 	const perAlias = 48
-	c.total = sizes{}
+	c.total = sizes{definitions: c.dictionaries.Bytes(), words: c.dictionaries.Bytes()}
 	c.building = 0
+	c.temporary = nil
 	for _, x := range c.indexes {
+		if x.IsTemporary() {
+			c.temporary = append(c.temporary, x)
+		}
 		if x.Building() {
 			c.building++
 		}
 		c.total.contents += x.sizes.contents
 		c.total.definitions += x.sizes.definitions
+		c.total.words += x.sizes.words
 		c.total.fields += x.sizes.fields
 		c.total.prefixes += x.sizes.prefixes
 	}
@@ -53,8 +60,11 @@ func (c *Catalog) resized(x *Index) (growth int64) {
 // Bytes returns the memory used by the contents of all indexes. It is the same on all nodes.
 func (c *Catalog) Bytes() int64 { return c.total.contents }
 
-// DefinitionBytes returns the memory used by all definitions and aliases. It is the same on all nodes.
+// DefinitionBytes returns the memory used by all definitions, aliases and dictionaries. It is the same on all nodes.
 func (c *Catalog) DefinitionBytes() int64 { return c.total.definitions }
+
+// WordBytes returns the part of DefinitionBytes that synonyms and dictionaries take.
+func (c *Catalog) WordBytes() int64 { return c.total.words }
 
 // WorstGrowth returns the memory needed to index the given number of documents, which total size bytes. It assumes the worst case for every
 // field of every index.

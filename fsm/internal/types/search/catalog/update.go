@@ -33,11 +33,13 @@ func (s scan) willVisit(db *keyspace.Database, key []byte) bool {
 
 // Limits are the rules for a call of Update or Build. They must be the same on all nodes.
 type Limits struct {
-	Room int64 // bytes by which the indexes may grow
-	// CountsOverhead makes the reported work include comparing keys with prefixes, and emptying indexes. It is false at earlier feature
-	// levels, which count only some of that work.
-	CountsOverhead bool
+	Room  int64  // bytes by which the indexes may grow
+	Level uint64 // the feature level
 }
+
+// countsOverhead reports whether the reported work includes comparing keys with prefixes, and emptying indexes. Earlier feature levels
+// count only some of that work.
+func (l Limits) countsOverhead() bool { return l.Level >= call.LevelProduction }
 
 // BeginEntry discards work that no Update has reported yet. A node that has just loaded a snapshot does not know of that work, and all
 // nodes must count the same.
@@ -82,7 +84,7 @@ func (c *Catalog) Update(db *keyspace.Database, l Limits) (work int64) {
 	if len(c.changed) > 0 {
 		work = c.updateWithin(db, l, updateWork)
 	}
-	if l.CountsOverhead {
+	if l.countsOverhead() {
 		work += c.overhead
 	}
 	c.overhead = 0
@@ -92,7 +94,7 @@ func (c *Catalog) Update(db *keyspace.Database, l Limits) (work int64) {
 func (c *Catalog) updateWithin(db *keyspace.Database, l Limits, maxWork int64) (work int64) {
 	p := pass{catalog: c, db: db, Limits: l}
 	indexes, keysOf := c.indexes, func(*Index) [][]byte { return c.changed }
-	if l.CountsOverhead { // earlier levels count work for each key in each index
+	if l.countsOverhead() { // earlier levels count work for each key in each index
 		indexes, keysOf = c.changesByIndex()
 	}
 	for _, x := range indexes {
@@ -136,7 +138,7 @@ type pass struct {
 
 // update indexes a key if x covers it. It returns false if there is no room.
 func (p *pass) update(x *Index, key []byte) (fits bool) {
-	if p.CountsOverhead {
+	if p.countsOverhead() {
 		p.work += x.sizes.workMatching(key)
 	} else {
 		p.work += x.sizes.prefixes
@@ -144,7 +146,10 @@ func (p *pass) update(x *Index, key []byte) (fits bool) {
 	if !x.Definition().Covers(key) {
 		return true
 	}
-	work, fits := x.UpdateWithin(p.db, key, p.Room)
+	work, fits := x.UpdateWithin(p.db, key, p.Room, p.Level)
+	if x.IsTemporary() && x.Has(key) {
+		x.NoteUse()
+	}
 	p.work += work
 	p.Room -= p.catalog.resized(x)
 	return fits

@@ -21,7 +21,7 @@ func TestUpdateIsBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Create(def)
+		c.Create(def, 0)
 	}
 	db := keyspace.New(1)
 	store := func(key string) {
@@ -70,7 +70,7 @@ func TestScanKeepsItsProgress(t *testing.T) {
 		midway.cursor = db.ScanStored(midway.cursor, func(ref keyspace.Ref) { passed[string(db.Key(ref))] = true })
 	}
 	var c Catalog
-	c.Create(def)
+	c.Create(def, 0)
 	for i := range 200 {
 		key := fmt.Append(nil, "{tag", i%2, "}", i)
 		c.Named("i").scan = midway

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redraftdb/redraft/fsm/internal/types/search/lexicon"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
@@ -20,12 +21,14 @@ type Index struct {
 	Args    []string // the arguments after the name in FT.CREATE; equal definitions have equal arguments
 	Aliases []string // sorted
 	Problem error    // why redraft cannot build the index; if set, Args is nil
+
+	synonyms lexicon.Lists // the words of each group
 }
 
 // New returns the index that FT.CREATE would create. args are the arguments after the name. If they are rejected, the result has a
 // Problem.
 func New(name string, args, aliases []string) Index {
-	def, err := schema.Parse(toBytes(append([]string{name}, args...)...))
+	def, err := schema.Create(toBytes(append([]string{name}, args...)...), schema.Defaults{Analysis: schema.RedisAnalysis()})
 	if err != nil {
 		return Index{Name: name, Problem: errors.New(strings.TrimPrefix(err.Error(), "ERR "))}
 	}
@@ -37,18 +40,52 @@ func New(name string, args, aliases []string) Index {
 func Of(def *schema.Definition, aliases []string) Index {
 	scanning := *def
 	scanning.SkipInitialScan = false
-	x := Index{Name: def.Name, Aliases: slices.Sorted(slices.Values(aliases))}
+	x := Index{Name: def.Name, Aliases: slices.Sorted(slices.Values(aliases)), synonyms: def.Synonyms.Groups()}
 	for _, arg := range scanning.Args()[1:] {
 		x.Args = append(x.Args, string(arg))
 	}
 	return x
 }
 
-// Commands returns FT.CREATE, and FT.ALIASADD for each alias. The index must have no Problem.
+// Basic returns an index as a cluster below feature level 12 sees it: with a Problem if it needs that level.
+func Basic(x Index) Index {
+	if x.Problem != nil {
+		return x
+	}
+	_, err := schema.Create(toBytes(append([]string{x.Name}, x.Args...)...), schema.Defaults{Analysis: schema.RedisAnalysis(), Basic: true})
+	if err != nil || x.synonyms.Len() > 0 {
+		return Index{Name: x.Name, Problem: errors.New("it needs feature level 12")}
+	}
+	return x
+}
+
+// Commands returns FT.CREATE, FT.SYNUPDATE for the synonyms, and FT.ALIASADD for each alias. They are meant to run as another server's
+// commands, for which FT.CREATE has the defaults of Redis. The index must have no Problem.
 func (x Index) Commands() [][][]byte {
 	commands := [][][]byte{toBytes(append([]string{"FT.CREATE", x.Name}, x.Args...)...)}
+	commands = append(commands, x.SynonymCommands()...)
 	for _, alias := range x.Aliases {
 		commands = append(commands, toBytes("FT.ALIASADD", alias, x.Name))
+	}
+	return commands
+}
+
+// RedisOptions returns the options that a client must put before Args, so that the index does not get the defaults of the cluster.
+func (Index) RedisOptions() []string { return schema.RedisAnalysis().Options() }
+
+// AddSynonym adds a word to groups of synonyms.
+func (x *Index) AddSynonym(word string, groups []string) {
+	for _, group := range groups {
+		x.synonyms = x.synonyms.With(group, word)
+	}
+}
+
+// SynonymCommands returns the FT.SYNUPDATE commands among Commands. Equal synonyms have equal commands.
+func (x Index) SynonymCommands() (commands [][][]byte) {
+	for group, all := range x.synonyms.All() {
+		for words := range slices.Chunk(all, wordsPerCommand) {
+			commands = append(commands, toBytes(append([]string{"FT.SYNUPDATE", x.Name, group, "SKIPINITIALSCAN"}, words...)...))
+		}
 	}
 	return commands
 }

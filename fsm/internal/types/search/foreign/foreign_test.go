@@ -61,6 +61,9 @@ func supported() []example {
 		{17, "f 1 3 0 0 2.5", "TEXT WEIGHT 2.5 NOSTEM SORTABLE"},
 		{18, "f 0 2 5 0", "NUMERIC SORTABLE NOINDEX"},
 		{18, "f 0 4 0 -1", "GEO"},
+		{25, "f 0 1 8 -1 0 1.0", "TEXT PHONETIC dm:en"},
+		{22, "f 0 32 0 -1", "GEOSHAPE FLAT"},
+		{25, "f 0 32 0 -1 1", "GEOSHAPE SPHERICAL"},
 		{24, "f 0 8 0x340 -1 3 ;", "TAG SEPARATOR ; CASESENSITIVE WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING"},
 		{19, "f 0 16 0 -1 0 1 4 1 100 1024", "VECTOR FLAT 6 TYPE FLOAT64 DIM 4 DISTANCE_METRIC IP"},
 		{25, "f 0 16 0 -1 8 0 2 4 0 0", "VECTOR FLAT 6 TYPE BFLOAT16 DIM 4 DISTANCE_METRIC L2"},
@@ -95,16 +98,29 @@ func TestRead(t *testing.T) {
 func TestProblems(t *testing.T) {
 	const next = " next 0x53 1 f 0 2 0 -1 HASH 0 0 0 0 0 1.0 0 0 0 2 b a"
 	for want, items := range map[string]string{
-		"PHONETIC":   oneField(25, "f 0 1 8 -1 0 1.0"),
-		"GEOSHAPE":   oneField(25, "f 0 32 0 -1 1"),
 		"field type": oneField(25, "f 0 64 0 -1"),
-		"TEMPORARY":  "1 idx 0x253 1 f 0 2 0 -1 HASH 0 0 0 0 0 1.0 0 0 5000 0",
-		"synonyms":   "1 idx 0x153 1 f 0 2 0 -1 HASH 0 0 0 0 0 1.0 0 0 1 boy 1 group 0 0",
+		"language":   "1 idx 0x53 1 f 0 2 0 -1 HASH 0 0 0 0 0 1.0 99 0 0 0",
 	} {
 		got, skipped, err := readFile(fileWith(25, "2"+items[1:]+next))
 		if len(got) != 2 || !strings.Contains(got[0].String(), want) || joined(got[1].Commands()[1]) != "FT.ALIASADD a next" {
 			t.Errorf("%s: got %v, %q, %v", want, got, skipped, err)
 		}
+	}
+}
+
+func TestReadSynonymsAndTimeout(t *testing.T) {
+	got, _, err := readFile(fileWith(25, "1 idx 0x353 1 f 0 2 0 -1 HASH 0 0 0 0 0 1.0 0 0 2 kid 2 a b boy 1 a 5000 0"))
+	if err != nil || len(got) != 1 {
+		t.Fatalf("got %v, %v", got, err)
+	}
+	var commands []string
+	for _, args := range got[0].Commands() {
+		commands = append(commands, joined(args))
+	}
+	want := []string{"FT.CREATE idx ON HASH PREFIX 1  LANGUAGE english SCORE 1 TEMPORARY 5 SCHEMA f AS f NUMERIC",
+		"FT.SYNUPDATE idx a SKIPINITIALSCAN boy kid", "FT.SYNUPDATE idx b SKIPINITIALSCAN kid"}
+	if !slices.Equal(commands, want) || Basic(got[0]).Problem == nil {
+		t.Errorf("got %q, and at an earlier level %v", commands, Basic(got[0]))
 	}
 }
 
@@ -142,8 +158,8 @@ func TestPlain(t *testing.T) {
 		"FT._DROPIFX i KEEPDOCS":             "FT.DROPINDEX i",
 		"FT._DROPIFX i _FORCEKEEPDOCS":       "FT.DROPINDEX i",
 		"FT.DROP":                            "",
-		"FT.SYNUPDATE i g a":                 "",
-		"_ k":                                "",
+		"_ft.dictadd d a":                    "ft.dictadd d a", "FT.SUGADD k a 1": "",
+		"_ k": "",
 	} {
 		if got := joined(Plain(bytes.Fields([]byte(line)))); got != want {
 			t.Errorf("%s: got %q, want %q", line, got, want)

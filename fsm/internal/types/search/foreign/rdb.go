@@ -1,12 +1,12 @@
 package foreign
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/redraftdb/redraft/fsm/internal/types/search/lexicon"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -39,8 +39,6 @@ const (
 // languages lists the languages in the order in which RediSearch numbers them.
 const languages = `english arabic basque catalan chinese danish dutch finnish french german greek hindi hungarian italian indonesian irish
 	lithuanian nepali norwegian portuguese romanian russian spanish swedish tamil turkish armenian serbian yiddish tagalog malay`
-
-var errSynonyms = errors.New("synonyms are not supported")
 
 // Accepts reports whether a module's auxiliary data, which is stored outside keys, contains index definitions.
 func Accepts(id snapshot.ModuleID) bool { return id.Name == "ft_index0" && id.Version >= versionOldest }
@@ -81,15 +79,16 @@ func (d decoder) index() Index {
 	if flags&hasStopWords != 0 {
 		options = append(options, counted("STOPWORDS", d.texts())...)
 	}
-	synonyms := flags&hasSynonyms != 0 && d.skipSynonyms() > 0
+	var synonyms lexicon.Lists
+	if flags&hasSynonyms != 0 {
+		synonyms = d.synonyms()
+	}
 	if ms := d.Unsigned(); flags&isTemporary != 0 {
 		options = append(options, "TEMPORARY", strconv.FormatUint(ms/1000, 10))
 	}
-	aliases := d.texts()
-	if synonyms {
-		return Index{Name: name, Problem: errSynonyms}
-	}
-	return New(name, slices.Concat(options, []string{"SCHEMA"}, fields), aliases)
+	x := New(name, slices.Concat(options, []string{"SCHEMA"}, fields), d.texts())
+	x.synonyms = synonyms
+	return x
 }
 
 // rule reads the options that say which keys are indexed, and what their languages and scores are.
@@ -108,14 +107,15 @@ func (d decoder) rule() []string {
 	return args
 }
 
-// skipSynonyms skips the table of synonyms, and returns the number of terms in it.
-func (d decoder) skipSynonyms() (terms int) {
+// synonyms reads each word with its groups, and returns the words of each group.
+func (d decoder) synonyms() (groups lexicon.Lists) {
 	for range d.elements {
-		d.text()
-		d.texts() // the synonym groups that the term belongs to
-		terms++
+		word := d.text()
+		for _, group := range d.texts() {
+			groups = groups.With(group, word)
+		}
 	}
-	return terms
+	return groups
 }
 
 // elements reads a count, and yields that many times, or until reading fails. The loop's body must read at least one item.

@@ -38,6 +38,8 @@ func Plain(args [][]byte) [][]byte {
 		return as("FT.ALIASUPDATE", args[1:]...)
 	case "ALIASDEL", "_ALIASDELIFX":
 		return as("FT.ALIASDEL", args[1:]...)
+	case "SYNUPDATE", "DICTADD", "DICTDEL":
+		return as(string(name), args[1:]...)
 	case "DROPINDEX", "_DROPINDEXIFX":
 		return drop(has("DD"))
 	case "DROP", "_DROPIFX":

@@ -146,8 +146,8 @@ func (c *Cache) readRecord(r *wire.Reader) bool {
 	return true
 }
 
-// nextRecord removes the first record from the cache, and completes it for the key that r reads. It also reads the vectors, which a cache
-// does not have.
+// nextRecord removes the first record from the cache, and completes it for the key that r reads. It also reads the vectors and the
+// shapes, which a cache does not have.
 func (c *Cache) nextRecord(r *reader, key string, fieldCount int) (*record, error) {
 	if len(c.records) == 0 || len(c.records[0].cells) != fieldCount {
 		return nil, errDamaged
@@ -157,5 +157,5 @@ func (c *Cache) nextRecord(r *reader, key string, fieldCount int) (*record, erro
 	rec.key = key
 	rec.slot = r.slot
 	rec.deadline = r.deadline
-	return rec, r.readVectors(rec)
+	return rec, r.readUncached(rec)
 }

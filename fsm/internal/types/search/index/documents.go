@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/shape"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
@@ -24,10 +25,11 @@ type record struct {
 // A cell is one field of a record.
 type cell struct {
 	terms  posting.List
-	first  string  // the field's first value, if keepsValue is true; a number is stored as its term
-	digest *digest // for TEXT: shows whether the text has changed
-	words  int32   // for TEXT: the number of words, excluding stop words
-	span   int32   // for TEXT: the highest word position
+	first  string       // the field's first value, if keepsValue is true; a number is stored as its term
+	digest *digest      // for TEXT: shows whether the text has changed
+	shape  *shape.Shape // for GEOSHAPE
+	words  int32        // for TEXT: the number of words, excluding stop words
+	span   int32        // for TEXT: the highest word position
 	state  state
 }
 
@@ -57,6 +59,9 @@ func (r *record) bytes() int64 {
 		n += perCell + len(c.terms) + len(c.terms)/16 + len(c.first)
 		if c.digest != nil {
 			n += len(c.digest)
+		}
+		if c.shape != nil {
+			n += int(c.shape.Bytes())
 		}
 	}
 	return int64(n)
@@ -148,30 +153,3 @@ func deadlineTerms(at int64) posting.List {
 }
 
 func deadlineTerm(at int64) string { return posting.UintTerm(uint64(max(at, 0))) }
-
-// failures holds the keys that an index covers, but could not index.
-type failures struct {
-	reasons             *btree.Map[string, string] // by key
-	bytes               int64                      // estimated memory of the reasons map
-	lastKey, lastReason string                     // the latest failure; kept even after its key is repaired
-}
-
-// set records why a key could not be indexed. A nil err clears the key's failure.
-func (f *failures) set(key string, err error) {
-	const perFailure = 64
-	old, had := f.reasons.Get(key)
-	if had {
-		f.reasons.Delete(key)
-		f.bytes -= int64(perFailure + len(key) + len(old))
-	}
-	if err == nil {
-		return
-	}
-	reason := err.Error()
-	f.reasons.Set(key, reason)
-	f.bytes += int64(perFailure + len(key) + len(reason))
-	if reason != old {
-		f.lastKey = key
-		f.lastReason = reason
-	}
-}

@@ -20,6 +20,8 @@ const (
 	errVectorLength schema.Error = "Invalid vector length. Expected %d, got %d"
 	errVectorNumber schema.Error = "Invalid vector element at index %d"
 	errJSONType     schema.Error = "Invalid JSON type: %s type cannot represent the %s field `%.100s`"
+	errShape        schema.Error = "Error indexing geoshape: %.200s"
+	errManyShapes   schema.Error = "GEOSHAPE field `%.100s` does not support multiple values"
 	errLanguage     schema.Error = "LANGUAGE %s is not supported"
 
 	errMaxBytes    = "A document is limited to %d bytes of indexed values"

@@ -6,7 +6,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
-	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
@@ -68,6 +67,7 @@ func (x *Index) EstimateKey(db *keyspace.Database, key []byte, room int64, ctx *
 	if !ok {
 		return 0
 	}
+	r.basic = ctx.State.Level < call.LevelProduction
 	_, fits, err := r.recordWithin(string(key), nil, room)
 	ctx.SpendUnchecked(r.work)
 	ctx.Spend(int64(len(x.columns)))
@@ -89,7 +89,7 @@ func (x *Index) EstimateFields(args [][]byte, m module.Meter) int64 {
 		m.Spend(int64(len(args) * (1 + len(f.Identifier)/call.BytesPerUnit)))
 		for j := 1; j < len(args); j++ {
 			if string(args[j-1]) == f.Identifier {
-				terms += countTerms(f, args[j], m)
+				terms += countTerms(x.def, f, args[j], m)
 				bytes += int64(len(args[j]))
 			}
 		}
@@ -104,7 +104,7 @@ func (x *Index) EstimateDump(args [][]byte, m module.Meter) int64 {
 	var terms, bytes int64
 	for _, arg := range args {
 		if kinds.termsPerWord > 0 || kinds.numeric {
-			terms += countTerms(&schema.Field{Kind: schema.Text}, arg, m)
+			terms += countTerms(x.def, &schema.Field{Kind: schema.Text}, arg, m)
 		}
 		bytes += int64(len(arg))
 	}
@@ -116,7 +116,7 @@ func estimate(terms, bytes int64) int64 {
 }
 
 // countTerms returns roughly how many terms a value has.
-func countTerms(f *schema.Field, value []byte, m module.Meter) int64 {
+func countTerms(def *schema.Definition, f *schema.Field, value []byte, m module.Meter) int64 {
 	if f.NoIndex || (f.Kind != schema.Text && f.Kind != schema.Tag) {
 		return 1
 	}
@@ -127,11 +127,20 @@ func countTerms(f *schema.Field, value []byte, m module.Meter) int64 {
 		splitTags(f, string(value), distinct.add)
 		return distinct.count
 	}
-	distinct.addWords(value)
-	if f.NoStem {
-		return distinct.count
+	distinct.addWords(def, value, m)
+	return termsPerWord(f) * distinct.count
+}
+
+// termsPerWord returns how many terms a word of a TEXT field may have: itself, its stem and its sound.
+func termsPerWord(f *schema.Field) (n int64) {
+	n = 1
+	if !f.NoStem {
+		n++
 	}
-	return 2 * distinct.count // each word may also have a stem
+	if f.Phonetic != "" {
+		n++
+	}
+	return n
 }
 
 // A sketch estimates the number of distinct terms by counting their distinct hashes, which takes little memory. Collisions make the count
@@ -154,8 +163,10 @@ func (s *sketch) add(term string) {
 	}
 }
 
-func (s *sketch) addWords(value []byte) {
-	for w := range text.Words(string(value)) {
+func (s *sketch) addWords(def *schema.Definition, value []byte, m module.Meter) {
+	words, work := def.Words(string(value), def.Language)
+	m.Spend(work)
+	for w := range words {
 		s.add(w.Term)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 // fieldKinds says which kinds of values an index can take.
 type fieldKinds struct {
-	termsPerWord int64 // terms for each word of a string: 2 with stemming, 0 if no field takes strings
+	termsPerWord int64 // terms for each word of a string; 0 if no field takes strings
 	numeric      bool
 	vectorBytes  map[int]int // the size of the largest vector, by dimension
 }
@@ -21,8 +21,8 @@ func kindsOf(def *schema.Definition, m module.Meter) fieldKinds {
 			k.vectorBytes[f.Vector.Dim] = max(k.vectorBytes[f.Vector.Dim], f.Vector.BlobSize())
 		case f.Kind == schema.Numeric:
 			k.numeric = true
-		case f.Kind == schema.Text && !f.NoStem:
-			k.termsPerWord = 2
+		case f.Kind == schema.Text:
+			k.termsPerWord = max(k.termsPerWord, termsPerWord(f))
 		default:
 			k.termsPerWord = max(k.termsPerWord, 1)
 		}
@@ -39,7 +39,7 @@ func (x *Index) EstimateJSON(args [][]byte, m module.Meter) int64 {
 	for _, arg := range args {
 		arg = arg[:min(len(arg), 4*MaxBytes)] // the text of a vector is longer than the vector
 		m.Spend(workWord + int64(len(arg)))
-		moreTerms, moreBytes := kinds.measure(arg)
+		moreTerms, moreBytes := kinds.measure(x.def, arg, m)
 		terms += moreTerms
 		bytes += moreBytes
 	}
@@ -48,7 +48,7 @@ func (x *Index) EstimateJSON(args [][]byte, m module.Meter) int64 {
 
 // measure counts the terms and the indexed bytes in JSON text, which may be invalid. It only scans the tokens, because parsing the text
 // would use the very memory that is being estimated.
-func (k fieldKinds) measure(json []byte) (terms, bytes int64) {
+func (k fieldKinds) measure(def *schema.Definition, json []byte, m module.Meter) (terms, bytes int64) {
 	words := newSketch(len(json))
 	var numbers int // numbers outside vectors
 	var inArray int // numbers since the last bracket
@@ -56,7 +56,7 @@ func (k fieldKinds) measure(json []byte) (terms, bytes int64) {
 		n := tokenLen(json)
 		switch c := json[0]; {
 		case c == '"' && k.termsPerWord > 0:
-			words.addWords(json[:min(n, MaxBytes)])
+			words.addWords(def, json[:min(n, MaxBytes)], m)
 			bytes += int64(n)
 		case beginsNumber(c):
 			numbers++

@@ -51,13 +51,13 @@ const soleTerm = ""
 func New(def *schema.Definition) *Index {
 	x := &Index{
 		documents: newDocuments(),
-		failures:  failures{reasons: new(btree.Map[string, string])},
+		failures:  failures{byKey: new(btree.Map[string, failure])},
 	}
 	x.Extend(def)
 	return x
 }
 
-// Extend replaces the definition with def, which must come from Definition.Alter. A document gains the new fields
+// Extend replaces the definition with def, which must have the same fields, and may have more. A document gains the new fields
 // at its next Update.
 func (x *Index) Extend(def *schema.Definition) {
 	for _, f := range def.Fields[len(x.columns):] {
@@ -94,7 +94,7 @@ func (x *Index) Keys() iter.Seq[string] {
 // only on the number of fields.
 func (x *Index) Freeze() *Index {
 	frozen := &Index{def: x.def, documents: x.documents.freeze(), columns: slices.Clone(x.columns), texts: x.texts, failures: x.failures}
-	frozen.failures.reasons = x.failures.reasons.Copy()
+	frozen.failures.byKey = x.failures.byKey.Copy()
 	for i := range frozen.columns {
 		c := &frozen.columns[i]
 		c.terms = c.terms.Freeze()
@@ -110,21 +110,25 @@ func (x *Index) Freeze() *Index {
 // change to a key or its deadlines. A key that cannot be indexed is not a document, and counts as a failure in Stats. Update
 // returns the work that it has done, which is bounded by the limits on a document.
 func (x *Index) Update(db *keyspace.Database, key []byte) (work int64) {
-	work, _ = x.UpdateWithin(db, key, math.MaxInt64)
+	work, _ = x.UpdateWithin(db, key, math.MaxInt64, call.NewestLevel)
 	return work
 }
 
-// UpdateWithin is like Update, but may use only room more bytes of memory. If the key needs more than that, it is removed from the index,
-// and fits is false.
-func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64) (work int64, fits bool) {
+// UpdateWithin is like Update, but follows the rules of a feature level, and may use only room more bytes of memory. If the key needs more
+// than that, it is removed from the index, and fits is false.
+func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64, level uint64) (work int64, fits bool) {
 	if !x.def.Covers(key) {
 		return 1, true
+	}
+	if level >= call.LevelProduction {
+		work = x.addLayers()
 	}
 	name := string(key)
 	id, old := x.documents.find(name)
 	var updated *record
 	var err error
 	r, ok := newReader(x.def, db, key)
+	r.basic = level < call.LevelProduction
 	if ok {
 		ok, err = r.passesFilter(name)
 	}
@@ -132,8 +136,8 @@ func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64) (wor
 	if ok {
 		updated, fits, err = r.recordWithin(name, old, room)
 	}
-	x.failures.set(name, err)
-	work = 2*posting.WorkSeek + int64(len(key)/call.DigitsPerUnit) + r.work
+	x.failures.set(name, r.failureOf(err))
+	work += 2*posting.WorkSeek + int64(len(key)/call.DigitsPerUnit) + r.work
 	if old == nil && updated == nil {
 		return work, fits
 	}
@@ -141,6 +145,16 @@ func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64) (wor
 		id = x.documents.newID()
 	}
 	return work + x.replaceVectors(id, old, r.vectors) + x.replace(id, old, updated), fits
+}
+
+// addLayers calls vector.Index.AddLayers for each vector field, and returns the work that it has done.
+func (x *Index) addLayers() (work int64) {
+	for _, c := range x.columns {
+		if c.vectors != nil {
+			work += c.vectors.AddLayers()
+		}
+	}
+	return work
 }
 
 // replaceVectors replaces the vectors of a document. vectors maps the position of a field to the field's new vectors. old may be nil.

@@ -101,12 +101,13 @@ func TestScores(t *testing.T) {
 }
 
 func TestFailures(t *testing.T) {
-	const fields = " SCHEMA t TEXT g TAG n NUMERIC p GEO v" + smallVector
+	const fields = " SCHEMA t TEXT g TAG n NUMERIC p GEO s GEOSHAPE v" + smallVector
 	for want, content := range map[string][]string{
 		"Invalid numeric value: 'x'": {"n", "x"},
 		"Invalid geo coordinates":    {"p", "0 89"},
 		"blob size 3":                {"v", "abc"},
-		"LANGUAGE chinese":           {"l", "chinese"},
+		"Error indexing geoshape":    {"s", "POINT"},
+		"multiple values":            {`{"s":["POINT(1 1)","POINT(2 2)"]}`},
 		"bytes of indexed values":    {"t", strings.Repeat("x", MaxBytes+1)},
 		"262144 terms":               {"g", strings.Repeat("x,", MaxTerms+1)},
 		"Numeric type":               {`{"t":1}`},

@@ -62,6 +62,8 @@ func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 		m.docs = s.matchIntervals(n.Fields[0], numberIntervals(n.Range), within)
 	case query.Places:
 		m.docs = s.matchIntervals(n.Fields[0], circleIntervals(n.Circle), within)
+	case query.Shapes:
+		m.docs = s.matchShapes(n, within)
 	case query.Vectors:
 		vectors := s.columns[n.Fields[0].Position].vectors
 		m.docs = s.keep(n.Similarity, vectors.Within(s.vectorQuery(n.Similarity, within), n.Similarity.Radius, s.meter))
@@ -171,20 +173,29 @@ func (s *search) matchTerms(m *match, within *roaring.Bitmap) {
 	m.words = slices.Compact(m.words)
 }
 
-// expand adds to docs the documents of all terms that match a pattern. Only the command's work budget limits the number of terms.
+// expand adds to docs the documents of the terms that match a pattern.
 func (s *search) expand(m *match, table *posting.Table, p text.Pattern, docs *roaring.Bitmap) {
 	s.meter.Spend(workSeek(len(p.Text)))
 	prefix := p.Start()
 	firstTerm := prefix
 	if m.Op == query.Words {
-		firstTerm = max(prefix, text.FirstWord) // skip the stems, which sort before all words
+		firstTerm = max(prefix, text.FirstWord) // skip the stems and sounds, which sort before all words
 	}
+	var terms int64
+	var previous string
 	for b := range table.From(firstTerm) {
 		if !strings.HasPrefix(b.Term, prefix) {
 			break
 		}
 		if !p.Match(b.Term, s.meter) {
 			continue
+		}
+		if terms == 0 || b.Term != previous { // a term may have several blocks
+			terms++
+			previous = b.Term
+		}
+		if m.MaxTerms > 0 && terms > m.MaxTerms {
+			break
 		}
 		b.AddTo(docs, s.meter)
 		if m.Op == query.Words {

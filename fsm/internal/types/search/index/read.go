@@ -34,6 +34,8 @@ type reader struct {
 	deadline int64
 	slot     uint16
 	quota    quotas
+	basic    bool // the feature level is below call.LevelProduction
+	field    int  // the position of the field that is being read plus 1, or 0
 
 	vocabulary *vocabulary // nil until a text is read, unless readers share one
 
@@ -65,6 +67,17 @@ func newReader(def *schema.Definition, db *keyspace.Database, key []byte) (r *re
 	return r, false
 }
 
+// failureOf returns the failure for an error of r, which may be nil.
+func (r *reader) failureOf(err error) failure {
+	switch {
+	case err == nil:
+		return failure{}
+	case r.basic:
+		return failure{reason: err.Error()}
+	}
+	return failure{reason: err.Error(), field: r.field}
+}
+
 // limited resets the quotas and calls read. If read exceeds a quota or calls quota.Fail, limited returns the reason.
 func (r *reader) limited(read func()) error {
 	r.quota = quotas{
@@ -74,6 +87,7 @@ func (r *reader) limited(read func()) error {
 		vectors:   quota.Quota{Limit: MaxVectors, Exceeded: errMaxVectors},
 		paths:     quota.Quota{Limit: MaxPathWork, Exceeded: errMaxPathWork},
 	}
+	r.field = 0
 	err := quota.Run(read)
 	r.work += r.quota.paths.Used + r.quota.bytes.Used/call.DigitsPerUnit
 	return err
@@ -118,6 +132,7 @@ func (r *reader) record(key string, fieldCount int, old *record) (complete *reco
 		vectors := map[int][]vector.Vector{}
 		for i := range rec.cells {
 			f := &r.def.Fields[i]
+			r.field = i + 1
 			v := r.values(f)
 			rec.cells[i] = r.cell(f, v, rec.language, old.cell(i))
 			rec.length += int64(rec.cells[i].words) * wordWeight(f)
@@ -131,33 +146,36 @@ func (r *reader) record(key string, fieldCount int, old *record) (complete *reco
 	return complete, err
 }
 
-// readVectors sets r.vectors for a record that is complete otherwise.
-func (r *reader) readVectors(rec *record) error {
+// readUncached completes a record from a cache: it reads the shapes, and sets r.vectors.
+func (r *reader) readUncached(rec *record) error {
 	return r.limited(func() {
 		for i := range rec.cells {
-			f := &r.def.Fields[i]
-			if f.Kind != schema.Vector || rec.cells[i].state != present {
-				continue
+			switch f := &r.def.Fields[i]; {
+			case rec.cells[i].state != present:
+			case f.Kind == schema.Shape && !f.NoIndex:
+				rec.cells[i].shape = r.shapeCell(f, r.values(f).strings).shape
+			case f.Kind == schema.Vector:
+				if r.vectors == nil {
+					r.vectors = map[int][]vector.Vector{}
+				}
+				r.vectors[i] = r.values(f).vectors
 			}
-			if r.vectors == nil {
-				r.vectors = map[int][]vector.Vector{}
-			}
-			r.vectors[i] = r.values(f).vectors
 		}
 	})
 }
 
 // readProperties sets the language, score and payload of a record. As in Redis, an invalid value is replaced with the default. But a
-// language that Redis knows and redraft does not support makes the key fail.
+// language that Redis knows and the feature level lacks makes the key fail.
 func (r *reader) readProperties(rec *record) {
 	rec.language = r.def.Language
 	rec.score = float32(r.def.Score)
 	rec.payload = r.property(r.def.PayloadField, false).Text()
 	if name := r.property(r.def.LanguageField, false).Text(); name != "" {
+		if r.basic && text.IsUnsupportedLanguage(name) {
+			quota.Fail(errLanguage.With(name))
+		}
 		if l, ok := text.ParseLanguage(name); ok {
 			rec.language = l
-		} else if text.IsUnsupportedLanguage(name) {
-			quota.Fail(errLanguage.With(name))
 		}
 	}
 	if v := r.property(r.def.ScoreField, true); v.Kind() == expr.KindNumber {

@@ -14,10 +14,11 @@ import (
 
 // The first byte of a piece says what it contains. docs/internals/formats/search-index.md describes the rest.
 const (
-	pieceHeader    = 1
-	pieceDocuments = 2
-	pieceFailures  = 3
-	pieceVectors   = 4
+	pieceHeader        = 1
+	pieceDocuments     = 2
+	pieceFailures      = 3
+	pieceVectors       = 4
+	pieceFieldFailures = 5
 )
 
 // pieceSize is the size in bytes above which a piece is emitted and a new one is started.
@@ -29,7 +30,7 @@ var errDamaged = errors.New("the data are damaged")
 // It calls emit for each piece of that data, and emit may keep the piece. Indexes that behave identically write the same bytes.
 func (x *Index) Save(emit func(piece []byte)) {
 	header := binary.AppendUvarint([]byte{pieceHeader}, uint64(x.Len()))
-	header = binary.AppendUvarint(header, uint64(x.failures.reasons.Len()))
+	header = binary.AppendUvarint(header, uint64(x.failures.byKey.Len()))
 	emit(wire.AppendBytes(wire.AppendBytes(header, x.failures.lastKey), x.failures.lastReason))
 
 	piece := []byte{pieceDocuments}
@@ -51,9 +52,20 @@ func (x *Index) Save(emit func(piece []byte)) {
 	}
 	flush(1) // emit the last piece, unless it holds only the byte for its kind
 	piece = []byte{pieceFailures}
-	x.failures.reasons.Scan(func(key, reason string) bool {
-		piece = wire.AppendBytes(wire.AppendBytes(piece, key), reason)
-		flush(pieceSize)
+	x.failures.byKey.Scan(func(key string, f failure) bool {
+		if f.field == 0 {
+			piece = wire.AppendBytes(wire.AppendBytes(piece, key), f.reason)
+			flush(pieceSize)
+		}
+		return true
+	})
+	flush(1)
+	piece = []byte{pieceFieldFailures}
+	x.failures.byKey.Scan(func(key string, f failure) bool {
+		if f.field > 0 {
+			piece = binary.AppendUvarint(wire.AppendBytes(wire.AppendBytes(piece, key), f.reason), uint64(f.field-1))
+			flush(pieceSize)
+		}
 		return true
 	})
 	flush(1)
@@ -106,7 +118,7 @@ func (l *loader) load(pieces [][]byte) error {
 		return err
 	}
 	header := wire.NewReader(pieces[0])
-	agrees := header.Byte() == pieceHeader && header.Uvarint() == uint64(l.Len()) && header.Uvarint() == uint64(l.failures.reasons.Len())
+	agrees := header.Byte() == pieceHeader && header.Uvarint() == uint64(l.Len()) && header.Uvarint() == uint64(l.failures.byKey.Len())
 	l.failures.lastKey = string(header.Bytes())
 	l.failures.lastReason = string(header.Bytes())
 	if !agrees || !header.Done() {
@@ -163,7 +175,15 @@ func (l *loader) piece(r wire.Reader) error {
 		}
 	case pieceFailures:
 		for r.Len() > 0 {
-			l.failures.set(string(r.Bytes()), schema.Error(r.Bytes()))
+			l.failures.set(string(r.Bytes()), failure{reason: string(r.Bytes())})
+		}
+	case pieceFieldFailures:
+		for r.Len() > 0 {
+			key, reason, position := string(r.Bytes()), string(r.Bytes()), r.Uvarint()
+			if position >= uint64(len(l.columns)) {
+				return errDamaged
+			}
+			l.failures.set(key, failure{reason: reason, field: int(position) + 1})
 		}
 	case pieceVectors:
 		i := r.Uvarint()

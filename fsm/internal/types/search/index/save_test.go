@@ -3,10 +3,14 @@ package index
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
 // halfBuilt returns an index with a free id, a failure, and a document that lacks the fields of an FT.ALTER.
@@ -16,18 +20,23 @@ func halfBuilt(t testing.TB) *fixture {
 		f.set(key, "v", "xy")
 	}
 	f.set("b", "p", "x")
-	f.Extend(must(f.def.Alter(args("SCHEMA ADD g TAG INDEXMISSING v" + smallVector))))
+	f.Extend(must(f.def.Alter(args("SCHEMA ADD g TAG INDEXMISSING v"+smallVector), schema.Defaults{})))
 	f.Update(f.db, []byte("c"))
 	return f
 }
 
 func TestSavedBytes(t *testing.T) {
-	f := halfBuilt(t)
-	want := [][]byte{[]byte("\x01\x02\x01\x01b\x12Invalid geo string"), []byte("\x02\x01\x01a\x00\x03\x01c"),
-		[]byte("\x03\x01b\x12Invalid geo string")}
-	f.columns[2].vectors.Save(func(piece []byte) { want = append(want, append([]byte{4, 2}, piece...)) })
-	if got := f.pieces(); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	for level, failures := range map[uint64]string{
+		call.LevelModules:    "\x03\x01b\x12Invalid geo string",
+		call.LevelProduction: "\x05\x01b\x12Invalid geo string\x00",
+	} {
+		f := halfBuilt(t)
+		f.UpdateWithin(f.db, []byte("b"), math.MaxInt64, level)
+		want := [][]byte{[]byte("\x01\x02\x01\x01b\x12Invalid geo string"), []byte("\x02\x01\x01a\x00\x03\x01c"), []byte(failures)}
+		f.columns[2].vectors.Save(func(piece []byte) { want = append(want, append([]byte{4, 2}, piece...)) })
+		if got := f.reloaded().pieces(); !reflect.DeepEqual(got, want) {
+			t.Errorf("level %d: got %q, want %q", level, got, want)
+		}
 	}
 }
 

@@ -167,6 +167,7 @@ func (s *search) find(q *query.Query, within *roaring.Bitmap) (root *match, docs
 func (s *search) vectorQuery(similarity *query.Similarity, within *roaring.Bitmap) vector.Query {
 	q := similarity.Query
 	q.Filter = within
+	q.Layers = s.hasLayers
 	if len(s.expiredFields) > 0 {
 		q.Filter = s.unexpired(s.all(within), similarity.Field)
 	}

@@ -28,7 +28,7 @@ func (x *Index) Stats(ctx *call.Context) Stats {
 	s := x.sizes()
 	v := x.view(ctx)
 	s.Documents = int64(x.Len()) - int64(v.expired.GetCardinality())
-	s.Failures = int64(x.failures.reasons.Len())
+	s.Failures = int64(x.failures.byKey.Len())
 	s.LastError = x.failures.lastReason
 	s.LastErrorKey = x.failures.lastKey
 	s.Positions = x.documents.words
@@ -40,7 +40,7 @@ func (x *Index) Stats(ctx *call.Context) Stats {
 		return s
 	}
 	s.Documents = int64(v.visible(all).GetCardinality())
-	x.failures.reasons.Scan(func(key, _ string) bool {
+	x.failures.byKey.Scan(func(key string, _ failure) bool {
 		ctx.Spend(workFind(key))
 		if v.hidden.Has(int(command.Slot([]byte(key)))) {
 			s.Failures--
@@ -48,6 +48,40 @@ func (x *Index) Stats(ctx *call.Context) Stats {
 		return true
 	})
 	return s
+}
+
+// FieldStats are the figures of FT.INFO about one field.
+type FieldStats struct {
+	Bytes                   int64  // of the column
+	Failures                int64  // keys that cannot be indexed because of this field, excluding hidden keys
+	LastError, LastErrorKey string // one of these failures: the latest of the index if possible, or else that of the greatest key
+}
+
+// FieldStats returns the figures of each field. ctx.DB must be the database of the index.
+func (x *Index) FieldStats(ctx *call.Context) []FieldStats {
+	ctx.Spend(call.WorkCopy * int64(len(x.columns)))
+	fields := make([]FieldStats, len(x.columns))
+	for i, c := range x.columns {
+		fields[i].Bytes = c.terms.Size().Bytes
+		if c.vectors != nil {
+			fields[i].Bytes += c.vectors.Bytes()
+		}
+	}
+	hidden := ctx.DB.HiddenSlots()
+	x.failures.byKey.Scan(func(key string, f failure) bool {
+		ctx.Spend(workFind(key))
+		if f.field == 0 || (hidden != nil && hidden.Has(int(command.Slot([]byte(key))))) {
+			return true
+		}
+		s := &fields[f.field-1]
+		if s.Failures == 0 || s.LastErrorKey != x.failures.lastKey {
+			s.LastError = f.reason
+			s.LastErrorKey = key
+		}
+		s.Failures++
+		return true
+	})
+	return fields
 }
 
 // Bytes estimates the memory of the index from its content. The time that it takes depends only on the number of fields.

@@ -16,10 +16,6 @@ const (
 	workTerm = 25 // sorting a term into a list
 )
 
-// valueGap is the distance in positions between the last word of a value and the first word of the next value. It prevents a phrase from
-// matching across the elements of a JSON array.
-const valueGap = 100
-
 // keepsValue reports whether the cells of a field store its first value, for sorting.
 func keepsValue(f *schema.Field) bool { return f.Sortable || f.Kind == schema.Numeric }
 
@@ -35,6 +31,8 @@ func (r *reader) cell(f *schema.Field, v values, language text.Language, old cel
 	case len(v.strings)+len(v.numbers)+len(v.vectors) == 0:
 		return cell{state: valueless}
 	case f.NoIndex, f.Kind == schema.Vector:
+	case f.Kind == schema.Shape:
+		c = r.shapeCell(f, v.strings)
 	case f.Kind != schema.Text:
 		c.terms = r.plainTerms(f, v)
 	case r.checkOnly:
@@ -124,7 +122,7 @@ func (r *reader) textCell(f *schema.Field, texts []string, language text.Languag
 	if r.vocabulary == nil {
 		r.vocabulary = new(vocabulary)
 	}
-	r.vocabulary.begin(r, language, !f.NoStem)
+	r.vocabulary.begin(r, f, language)
 	add := func(word string) {
 		added := r.vocabulary.add(word, c.span+1)
 		if added {
@@ -134,21 +132,22 @@ func (r *reader) textCell(f *schema.Field, texts []string, language text.Languag
 	}
 	for i, s := range texts {
 		if i > 0 {
-			c.span += valueGap - 1
+			c.span += int32(max(r.def.ValueGap-1, 0))
 		}
-		r.eachWord(f, s, add)
+		r.eachWord(f, s, language, add)
 	}
 	c.terms = r.vocabulary.list()
 	return c
 }
 
 // eachWord calls add for each word of s, including stop words. With INDEXEMPTY, an empty s counts as the word "".
-func (r *reader) eachWord(f *schema.Field, s string, add func(word string)) {
-	r.work += int64(len(s))
+func (r *reader) eachWord(f *schema.Field, s string, language text.Language, add func(word string)) {
+	words, work := r.def.Words(s, language)
+	r.work += int64(len(s)) + work
 	if s == "" && f.IndexEmpty {
 		add("")
 	}
-	for w := range text.Words(s) {
+	for w := range words {
 		r.work += workWord
 		add(w.Term)
 	}
@@ -177,16 +176,21 @@ func (r *reader) countWords(f *schema.Field, texts []string, language text.Langu
 		if isStopWord(r.def, word) {
 			return
 		}
-		isNew := count(word)
-		if !isNew || f.NoStem {
+		if !count(word) {
 			return
 		}
-		r.work += text.WorkStem
-		if stem := language.IndexedStem(word); stem != word {
-			count(text.StemMark + stem)
+		if !f.NoStem {
+			r.work += text.WorkStem
+			if stem := r.def.StemTerm(word, language); stem != word {
+				count(stem)
+			}
+		}
+		if f.Phonetic != "" {
+			r.work += text.WorkPhonetic
+			count(r.def.SoundTerm(word))
 		}
 	}
 	for _, s := range texts {
-		r.eachWord(f, s, add)
+		r.eachWord(f, s, language, add)
 	}
 }

@@ -16,7 +16,7 @@ import (
 // values is the content of a field in one document, whether that is a hash or JSON. In a hash, a field has at most one value.
 type values struct {
 	found   bool
-	strings []string // for TEXT, TAG and GEO
+	strings []string // for TEXT, TAG, GEO and GEOSHAPE
 	numbers []float64
 	vectors []vector.Vector
 }

@@ -24,6 +24,7 @@ type view struct {
 	// takesShortcuts allows the shortcuts that change the counted work. All nodes must count the same, so an entry takes them only from
 	// call.LevelProduction on.
 	takesShortcuts bool
+	hasLayers      bool // see vector.Query.Layers
 
 	hidden        *slots.Set              // nil for none
 	expired       *roaring.Bitmap         // the documents that have expired as a whole
@@ -36,6 +37,7 @@ type view struct {
 func (x *Index) view(ctx *call.Context) *view {
 	v := &view{Index: x, meter: &ctx.Meter, hidden: ctx.DB.HiddenSlots(), expired: roaring.New()}
 	v.takesShortcuts = ctx.MayTakeShortcuts()
+	v.hasLayers = ctx.State.Level >= call.LevelProduction
 	if x.documents.deadlines.Size().Postings == 0 || ctx.FindsExpired() {
 		return v
 	}

@@ -5,11 +5,13 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
 // A vocabulary turns the words of a text into a list of terms. It can be used for many texts of an index, one after the other, and then
-// stems each distinct word only once. That saves time, but changes neither the lists nor the counted work. The zero value is ready to use.
+// finds the stem and the sound of each distinct word only once. That saves time, but changes neither the lists nor the counted work.
+// The zero value is ready to use.
 type vocabulary struct {
 	known   map[string]int32 // positions in lexemes, by term
 	lexemes []lexeme
@@ -18,7 +20,7 @@ type vocabulary struct {
 	serial      int
 	reader      *reader
 	language    text.Language
-	stems       bool
+	field       *schema.Field
 	terms       []textTerm
 	occurrences []occurrence
 
@@ -30,22 +32,24 @@ type vocabulary struct {
 // maxLexemes is the number of terms beyond which a vocabulary forgets them all before the next text.
 const maxLexemes = 1 << 18
 
-// A lexeme is what a vocabulary remembers of a word or a stem.
+// A lexeme is what a vocabulary remembers of a word, a stem or a sound.
 type lexeme struct {
 	term     string
 	serial   int           // of the last text that has the term
 	inText   int32         // position in the terms of that text
-	stem     int32         // position in vocabulary.lexemes, or notStemmed. It is the lexeme's own if there is no separate stem
+	stem     int32         // position in vocabulary.lexemes, or unknown. It is the lexeme's own if there is no separate stem
+	sound    int32         // like stem
 	language text.Language // of stem
 	stop     bool          // it is a stop word
 }
 
-const notStemmed = -1
+const unknown = -1
 
 // A textTerm is a distinct term of the current text.
 type textTerm struct {
 	lexeme int32
 	stem   int32 // position in vocabulary.terms. It is the term's own position if there is no separate stem
+	sound  int32 // like stem
 	count  int32
 }
 
@@ -53,7 +57,7 @@ type textTerm struct {
 type occurrence struct{ term, position int32 }
 
 // begin starts a text. Its work and its terms are counted by r.
-func (v *vocabulary) begin(r *reader, language text.Language, stems bool) {
+func (v *vocabulary) begin(r *reader, f *schema.Field, language text.Language) {
 	if v.known == nil || len(v.lexemes) > maxLexemes {
 		v.known = map[string]int32{}
 		v.lexemes = nil
@@ -61,7 +65,7 @@ func (v *vocabulary) begin(r *reader, language text.Language, stems bool) {
 	v.serial++
 	v.reader = r
 	v.language = language
-	v.stems = stems
+	v.field = f
 	v.terms = v.terms[:0]
 	v.occurrences = v.occurrences[:0]
 }
@@ -72,10 +76,13 @@ func (v *vocabulary) add(word string, position int32) bool {
 	if v.lexemes[l].stop {
 		return false
 	}
-	at := v.termOf(l, v.stems)
+	at := v.wordOf(l)
 	v.terms[at].count++
 	if stem := v.terms[at].stem; stem != at {
 		v.terms[stem].count++
+	}
+	if sound := v.terms[at].sound; sound != at {
+		v.terms[sound].count++
 	}
 	v.occurrences = append(v.occurrences, occurrence{at, position})
 	return true
@@ -86,14 +93,31 @@ func (v *vocabulary) lexemeOf(term string) int32 {
 	if !found {
 		l = int32(len(v.lexemes))
 		term = strings.Clone(term) // do not keep the whole text in memory
-		v.lexemes = append(v.lexemes, lexeme{term: term, stop: isStopWord(v.reader.def, term), stem: notStemmed})
+		v.lexemes = append(v.lexemes, lexeme{term: term, stop: isStopWord(v.reader.def, term), stem: unknown, sound: unknown})
 		v.known[term] = l
 	}
 	return l
 }
 
+// wordOf is like termOf, but also adds the stem and the sound of a new word, if the field has them.
+func (v *vocabulary) wordOf(l int32) int32 {
+	isNew := v.lexemes[l].serial != v.serial
+	at := v.termOf(l)
+	if isNew && !v.field.NoStem {
+		v.reader.work += text.WorkStem
+		stem := v.termOf(v.stemOf(l))
+		v.terms[at].stem = stem
+	}
+	if isNew && v.field.Phonetic != "" {
+		v.reader.work += text.WorkPhonetic
+		sound := v.termOf(v.soundOf(l))
+		v.terms[at].sound = sound
+	}
+	return at
+}
+
 // termOf returns the position of a lexeme in v.terms, and first adds it if it is new in the text.
-func (v *vocabulary) termOf(l int32, withStem bool) int32 {
+func (v *vocabulary) termOf(l int32) int32 {
 	if known := &v.lexemes[l]; known.serial == v.serial {
 		return known.inText
 	}
@@ -101,29 +125,30 @@ func (v *vocabulary) termOf(l int32, withStem bool) int32 {
 	v.reader.quota.keptTerms.Spend(1)
 	v.reader.work += workTerm
 	at := int32(len(v.terms))
-	v.terms = append(v.terms, textTerm{lexeme: l, stem: at})
+	v.terms = append(v.terms, textTerm{lexeme: l, stem: at, sound: at})
 	v.lexemes[l].serial = v.serial
 	v.lexemes[l].inText = at
-	if withStem {
-		v.reader.work += text.WorkStem
-		stem := v.termOf(v.stemOf(l), false)
-		v.terms[at].stem = stem
-	}
 	return at
 }
 
 // stemOf returns the lexeme of a word's stem, which may be the word's own.
 func (v *vocabulary) stemOf(l int32) int32 {
-	if known := &v.lexemes[l]; known.stem != notStemmed && known.language == v.language {
+	if known := &v.lexemes[l]; known.stem != unknown && known.language == v.language {
 		return known.stem
 	}
-	word, stem := v.lexemes[l].term, l
-	if stemmed := v.language.IndexedStem(word); stemmed != word {
-		stem = v.lexemeOf(text.StemMark + stemmed)
-	}
+	stem := v.lexemeOf(v.reader.def.StemTerm(v.lexemes[l].term, v.language))
 	v.lexemes[l].stem = stem
 	v.lexemes[l].language = v.language
 	return stem
+}
+
+// soundOf returns the lexeme of a word's sound, which may be the word's own.
+func (v *vocabulary) soundOf(l int32) int32 {
+	if v.lexemes[l].sound == unknown {
+		sound := v.lexemeOf(v.reader.def.SoundTerm(v.lexemes[l].term))
+		v.lexemes[l].sound = sound
+	}
+	return v.lexemes[l].sound
 }
 
 // list returns the terms of the text with their positions.
@@ -144,6 +169,9 @@ func (v *vocabulary) list() posting.List {
 		word.Positions = append(word.Positions, o.position)
 		if stem := &v.items[v.terms[o.term].stem]; stem != word {
 			stem.Positions = append(stem.Positions, o.position)
+		}
+		if sound := &v.items[v.terms[o.term].sound]; sound != word {
+			sound.Positions = append(sound.Positions, o.position)
 		}
 	}
 	return posting.NewList(v.items)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/geo"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/shape"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
@@ -37,7 +38,7 @@ func (p *parser) condition() *Node {
 // anyField returns the field with the given name, or nil. An unknown field is an error, except in dialect 1.
 func (p *parser) anyField(name token) *schema.Field {
 	p.meter.Spend(int64(len(p.query.def.Fields)/4) * int64(1+len(name.text)/64))
-	f, ok := p.query.def.Field(unescape(name.text))
+	f, ok := p.query.def.Field(p.unescape(name.text))
 	if !ok && !p.dialect1 {
 		p.failAt(name, errUnknownField)
 	}
@@ -90,15 +91,16 @@ func (p *parser) tags(name token) *Node {
 		if p.token.isPattern() {
 			pattern := p.pattern()
 			pattern.Text = fold(pattern.Text)
-			n.Patterns = append(n.Patterns, pattern)
+			p.addPattern(n, pattern)
 			continue
 		}
-		words := []string{p.term()}
+		first := p.termToken()
+		words := []string{p.text(first)}
 		for p.token.isTerm() {
-			words = append(words, p.term())
+			words = append(words, p.text(p.termToken()))
 		}
 		tag := strings.Join(words, " ")
-		if tag == "" {
+		if tag == "" && (first.kind != parameter || p.basic) { // an empty parameter is not a mistake in the query
 			p.requireIndexEmpty(n.Fields)
 		}
 		n.Terms = append(n.Terms, fold(tag))
@@ -106,13 +108,15 @@ func (p *parser) tags(name token) *Node {
 	return n
 }
 
-// bracketed reads what is between the square brackets of "@field:[...]": a numeric range, a circle or a VECTOR_RANGE.
+// bracketed reads what is between the square brackets of "@field:[...]": a numeric range, a circle, a shape or a VECTOR_RANGE.
 func (p *parser) bracketed(name token) *Node {
 	switch t := p.token; {
 	case t.is("VECTOR_RANGE") && !p.dialect1:
 		return p.vectorRange(name)
 	case t.is("WITHIN"), t.is("CONTAINS"), t.is("INTERSECTS"), t.is("DISJOINT"):
-		p.fail(schema.ErrUnsupported.With("GEOSHAPE"))
+		return p.shapes(name)
+	case t.kind == word && p.following.kind == parameter && !p.basic && p.isShapeField(name):
+		p.failAt(p.following, errNoRelation)
 	}
 	first := p.bound()
 	if p.token.kind == ']' && !first.Exclusive && !p.dialect1 {
@@ -123,6 +127,33 @@ func (p *parser) bracketed(name token) *Node {
 		return p.numbers(name, Range{first, second})
 	}
 	return p.places(name, geo.Point{Longitude: first.Value, Latitude: second.Value}, p.number(), p.term())
+}
+
+func (p *parser) isShapeField(name token) bool {
+	f := p.anyField(name)
+	return f != nil && f.Kind == schema.Shape
+}
+
+// shapes reads a relation and the parameter that holds a shape, such as "WITHIN $area".
+func (p *parser) shapes(name token) *Node {
+	if p.basic {
+		p.fail(schema.ErrUnsupported.With("GEOSHAPE"))
+		return newNode(Nothing)
+	}
+	relation, _ := shape.ParseRelation(text.Keyword(p.advance().text))
+	wkt := p.value(p.expect(parameter))
+	n := fieldNode(Shapes, p.field(name, schema.Shape))
+	if p.err != nil {
+		return n
+	}
+	var err error
+	n.Shape, err = shape.Parse(wkt, n.Fields[0].System, p.meter)
+	if err != nil {
+		p.fail(errShape.With(err))
+	}
+	n.Relation = relation
+	n.wkt = wkt
+	return n
 }
 
 // comparison reads an operator such as "<=" with its number.

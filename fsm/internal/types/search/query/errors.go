@@ -5,6 +5,7 @@ import "github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 // Redis' errors that are followed by a position in the query.
 const (
 	errSyntax         schema.Error = "Syntax error"
+	errNoRelation     schema.Error = "Syntax error: Expecting a geoshape predicate"
 	errUnknownField   schema.Error = "Unknown field"
 	errFieldKind      schema.Error = "Expected a %s field"
 	errNoIndexMissing schema.Error = "'ismissing' requires defining the field with 'INDEXMISSING'"
@@ -19,6 +20,8 @@ const (
 	errAttribute       schema.Error = "Invalid attribute %.100s"
 	errAttributeValue  schema.Error = "Invalid value (%.100s) for `%.100s`"
 	errNoIndexEmpty    schema.Error = "Use `INDEXEMPTY` in field creation in order to index and query for empty strings"
+	errNotPhonetic     schema.Error = "field does not support phonetics"
+	errShape           schema.Error = "Error querying geoshape index: %.200s"
 	errLowerRange      schema.Error = "Bad lower range: %.100s"
 	errUpperRange      schema.Error = "Bad upper range: %.100s"
 	errGeoArgument     schema.Error = "Bad arguments for %s: Could not convert argument to expected type"

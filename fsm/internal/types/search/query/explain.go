@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/shape"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
@@ -81,6 +82,8 @@ func (e *explainer) leaf(n *Node) string {
 		}
 	case Vectors:
 		return "VECTOR {" + e.similarity(n.Similarity) + "}"
+	case Shapes:
+		return fmt.Sprintf("GEOSHAPE{%d %s}", redisNumberOf(n.Relation), n.wkt)
 	case Missing:
 		return "ISMISSING{" + n.Fields[0].Name + "}"
 	}
@@ -110,10 +113,18 @@ func (e *explainer) similarity(s *Similarity) string {
 	return out
 }
 
+// redisNumberOf returns the number by which FT.EXPLAIN shows a relation.
+func redisNumberOf(r shape.Relation) int {
+	return [...]int{shape.Contains: 1, shape.Within: 2, shape.Disjoint: 3, shape.Intersects: 4}[r]
+}
+
 func explainTerms(n *Node) (lines []string) {
+	if n.synonyms {
+		return []string{"~" + n.group + "(expanded)"}
+	}
 	for _, term := range n.Terms {
 		if n.Expanded {
-			term = strings.Replace(term, text.StemMark, "+", 1) + "(expanded)"
+			term = strings.NewReplacer(text.StemMark, "+", text.PhoneticMark, "<").Replace(term) + "(expanded)"
 		}
 		lines = append(lines, cmp.Or(term, `""`))
 	}

@@ -26,9 +26,6 @@ type Finder struct {
 	starts   []int                      // the distinct lengths of the keys of patterns, sorted
 }
 
-// A fieldUse says what a query looks for in a field.
-type fieldUse struct{ words, stems bool }
-
 // NewFinder returns a Finder that counts its work on m.
 func (q *Query) NewFinder(m module.Meter) *Finder { return &Finder{query: q, meter: m} }
 
@@ -40,13 +37,13 @@ func (x *Finder) MatchingWords(f *schema.Field, content string) []text.Word {
 	use, known := x.uses[f]
 	if !known {
 		leaves := appendLeaves(nil, x.query.Root, f, x.meter)
-		use = fieldUse{words: len(leaves) > 0, stems: needsStems(f, leaves)}
+		use = useOf(f, leaves)
 		x.uses[f] = use
 	}
 	if !use.words {
 		return nil
 	}
-	return x.query.filterWords(content, use.stems, x.meter, func(term, stem string) bool { return x.matches(f, term, stem) })
+	return x.query.filterWords(content, use, x.meter, func(term, stem string) bool { return x.matches(f, term, stem) })
 }
 
 func (x *Finder) fillTables() {

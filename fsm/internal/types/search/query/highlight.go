@@ -15,31 +15,45 @@ func (q *Query) MatchingWords(f *schema.Field, content string, m module.Meter) [
 	if len(leaves) == 0 {
 		return nil
 	}
-	return q.filterWords(content, needsStems(f, leaves), m, func(term, stem string) bool {
+	return q.filterWords(content, useOf(f, leaves), m, func(term, stem string) bool {
 		m.Spend(int64(len(leaves)) * int64(1+len(term)/64))
 		return slices.ContainsFunc(leaves, func(n *Node) bool { return n.matchesWord(term, stem, m) })
 	})
 }
 
-// needsStems reports whether the leaves match the words of a field by their stems.
-func needsStems(f *schema.Field, leaves []*Node) bool {
-	return !f.NoStem && slices.ContainsFunc(leaves, func(n *Node) bool { return n.Expanded })
+// A fieldUse says what a query looks for in a field.
+type fieldUse struct{ words, stems, sounds bool }
+
+// useOf returns what the leaves look for in a field.
+func useOf(f *schema.Field, leaves []*Node) fieldUse {
+	return fieldUse{
+		words:  len(leaves) > 0,
+		stems:  !f.NoStem && slices.ContainsFunc(leaves, func(n *Node) bool { return n.Expanded }),
+		sounds: slices.ContainsFunc(leaves, func(n *Node) bool { return n.sound }),
+	}
 }
 
-// filterWords returns the words of content that match, except for stop words. If stems is false, it passes each term as its own stem.
-func (q *Query) filterWords(content string, stems bool, m module.Meter, matches func(term, stem string) bool) []text.Word {
-	m.Spend(int64(len(content)))
+// filterWords returns the words of content that match, except for stop words. It passes each term to matches with its stem, or with itself
+// if no stem is needed. If that fails, it tries the term's sound in place of the stem.
+func (q *Query) filterWords(content string, use fieldUse, m module.Meter, matches func(term, stem string) bool) []text.Word {
+	words, work := q.def.Words(content, q.language)
+	m.Spend(int64(len(content)) + work)
 	var found []text.Word
-	for w := range text.Words(content) {
+	for w := range words {
 		if q.def.StopWords.Has(w.Term) {
 			continue
 		}
 		stem := w.Term
-		if stems {
+		if use.stems {
 			m.Spend(text.WorkStem)
-			stem = text.StemMark + q.language.IndexedStem(w.Term)
+			stem = text.StemMark + q.def.Stem(w.Term, q.language)
 		}
-		if matches(w.Term, stem) {
+		matched := matches(w.Term, stem)
+		if !matched && use.sounds {
+			m.Spend(text.WorkPhonetic)
+			matched = matches(w.Term, q.def.SoundTerm(w.Term))
+		}
+		if matched {
 			found = append(found, w)
 		}
 	}
@@ -47,6 +61,7 @@ func (q *Query) filterWords(content string, stems bool, m module.Meter, matches 
 }
 
 func (n *Node) matchesWord(term, stem string, m module.Meter) bool {
+	m.Spend(int64(len(n.Terms) / 4))
 	return slices.Contains(n.Terms, term) || slices.Contains(n.Terms, stem) ||
 		slices.ContainsFunc(n.Patterns, func(p text.Pattern) bool { return p.Match(term, m) })
 }

@@ -2,6 +2,7 @@ package query
 
 import (
 	"strings"
+	"unicode/utf8"
 
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
@@ -44,11 +45,12 @@ func (t token) is(keyword string) bool {
 
 // A lexer splits a query into tokens. As in Redis, it skips punctuation that means nothing.
 type lexer struct {
-	input    string
-	offset   int
-	dialect1 bool
-	previous kind
-	unclosed string // quote characters known to have no closing quote; avoids searching the input for them again
+	input     string
+	offset    int
+	dialect1  bool
+	tokenizer text.Tokenizer // of the index
+	previous  kind
+	unclosed  string // quote characters known to have no closing quote; avoids searching the input for them again
 }
 
 func (l *lexer) next() token {
@@ -78,7 +80,7 @@ func (l *lexer) scan(s string) (token, int) {
 		return t, len(s) - len(rest)
 	}
 	if s[0] == '@' {
-		if n := wordSize(s[1:]); n > 0 {
+		if n := l.wordSize(s[1:]); n > 0 {
 			return token{kind: modifier, text: s[1 : 1+n]}, 1 + n
 		}
 	}
@@ -100,14 +102,14 @@ func (l *lexer) scan(s string) (token, int) {
 
 func (l *lexer) scanTerm(s string) (token, int) {
 	if name, ok := strings.CutPrefix(s, "$"); ok {
-		if n := wordSize(name); n > 0 {
+		if n := l.wordSize(name); n > 0 {
 			return token{kind: parameter, text: name[:n]}, 1 + n
 		}
 	}
 	if n := l.quotedSize(s); n > 0 {
 		return token{kind: quoted, text: s[1 : n-1]}, n
 	}
-	n := max(wordSize(s), l.numberSize(s))
+	n := max(l.wordSize(s), l.numberSize(s))
 	return token{kind: word, text: s[:n]}, n
 }
 
@@ -133,7 +135,7 @@ func (l *lexer) quotedSize(s string) int {
 func (l *lexer) numberSize(s string) int {
 	const digits = "0123456789"
 	unsigned := trimSign(s)
-	if wordSize(unsigned) == len("inf") && text.Keyword(unsigned[:len("inf")]) == "INF" {
+	if l.wordSize(unsigned) == len("inf") && text.Keyword(unsigned[:len("inf")]) == "INF" {
 		return len(s) - len(unsigned) + len("inf")
 	}
 	rest := strings.TrimLeft(unsigned, digits)
@@ -167,9 +169,9 @@ func trimSign(s string) string {
 }
 
 // wordSize returns the size of the word at the start of s.
-func wordSize(s string) (n int) {
+func (l *lexer) wordSize(s string) (n int) {
 	for ; n < len(s); n++ {
-		if c := s[n]; beginsWithEscape(s[n:]) {
+		if c := s[n]; l.beginsWithEscape(s[n:]) {
 			n++
 		} else if c == ' ' || text.IsControl(c) || (text.IsPunctuation(c) && c != '_') {
 			break
@@ -178,21 +180,25 @@ func wordSize(s string) (n int) {
 	return n
 }
 
-func beginsWithEscape(s string) bool {
+func (l *lexer) beginsWithEscape(s string) bool {
 	if len(s) < 2 || s[0] != '\\' {
 		return false
+	}
+	if s[1] >= utf8.RuneSelf {
+		r, _ := utf8.DecodeRuneInString(s[1:])
+		return l.tokenizer.Separates(r)
 	}
 	return text.IsPunctuation(s[1]) || strings.IndexByte(text.Spaces, s[1]) >= 0
 }
 
 // unescape removes the backslashes before punctuation and white space.
-func unescape(s string) string {
+func (l *lexer) unescape(s string) string {
 	if !strings.Contains(s, `\`) {
 		return s
 	}
 	var b strings.Builder
 	for i := 0; i < len(s); i++ {
-		if beginsWithEscape(s[i:]) {
+		if l.beginsWithEscape(s[i:]) {
 			i++
 		}
 		b.WriteByte(s[i])

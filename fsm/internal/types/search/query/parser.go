@@ -35,10 +35,12 @@ type parser struct {
 
 // A scope holds the TEXT fields in which words are searched.
 type scope struct {
-	fields  []*schema.Field
-	stemmed []*schema.Field // the fields in which a word also matches by its stem
-	bytes   int             // total size of the field names if narrow has set the scope; Explain repeats them for each word
-	named   bool            // the parser is inside "@field:"
+	fields   []*schema.Field
+	stemmed  []*schema.Field // the fields in which a word also matches by its stem
+	phonetic []*schema.Field // those in which it also matches by its sound
+	narrowed bool            // the query or INFIELDS has chosen the fields
+	bytes    int             // total size of the field names if narrow has set the scope; Explain repeats them for each word
+	named    bool            // the parser is inside "@field:"
 }
 
 // Parse parses a query for an index. An error's text is the complete reply to the client.
@@ -47,7 +49,7 @@ func Parse(input []byte, def *schema.Definition, o Options, m module.Meter) (*Qu
 	if o.Language != "" {
 		var ok bool
 		q.language, ok = text.ParseLanguage(o.Language)
-		if text.IsUnsupportedLanguage(o.Language) {
+		if o.Basic && text.IsUnsupportedLanguage(o.Language) {
 			return nil, schema.ErrUnsupported.With("LANGUAGE " + o.Language)
 		} else if !ok {
 			return nil, errLanguage
@@ -55,7 +57,12 @@ func Parse(input []byte, def *schema.Definition, o Options, m module.Meter) (*Qu
 	}
 	m.Spend(int64(len(def.Fields)))
 	all := def.TextFields()
-	p := parser{tokens: newTokens(input, o, m), query: q, options: o, scope: scope{fields: all, stemmed: all}}
+	p := parser{tokens: newTokens(input, def.Tokenizer, o, m), query: q, options: o, scope: scope{fields: all, stemmed: all}}
+	for _, f := range all {
+		if isPhonetic(f) {
+			p.scope.phonetic = append(p.scope.phonetic, f)
+		}
+	}
 	if len(o.InFields) > 0 {
 		p.narrow(o.InFields)
 	}
@@ -177,8 +184,10 @@ func (p *parser) primary() *Node {
 		return p.condition()
 	case t.is("ISMISSING") && p.following.kind == '(' && !p.dialect1 && !p.scope.named:
 		return p.missing()
-	case t.isPattern():
+	case t.kind == wildcard:
 		return p.patternNode(p.pattern())
+	case t.isPattern():
+		return p.affixed()
 	case t.kind == '%':
 		return p.fuzzy()
 	case t.kind == quoted, t.kind == '"' && p.dialect1:
@@ -253,11 +262,14 @@ func (p *parser) setAttribute(n *Node, name, value string) {
 			n.Proximity.Slop = slop
 		}
 	case keyword == "INORDER":
-		truth := text.Keyword(value)
-		n.Proximity.InOrder = truth == "TRUE" || truth == "1" || n.Proximity.Phrase
-		ok = slices.Contains([]string{"TRUE", "1", "FALSE", "0"}, truth)
-	case keyword == "PHONETIC":
+		n.Proximity.InOrder, ok = parseBool(value)
+		n.Proximity.InOrder = n.Proximity.InOrder || n.Proximity.Phrase
+	case keyword == "PHONETIC" && p.basic:
 		p.fail(schema.ErrUnsupported.With("PHONETIC"))
+	case keyword == "PHONETIC":
+		var enabled bool
+		enabled, ok = parseBool(value)
+		p.setPhonetic(n, enabled)
 	case n.Op == Vectors:
 		p.setVectorOption(n.Similarity, name, value)
 	default:
@@ -266,4 +278,10 @@ func (p *parser) setAttribute(n *Node, name, value string) {
 	if !ok {
 		p.fail(errAttributeValue.With(value, name))
 	}
+}
+
+func parseBool(value string) (truth, ok bool) {
+	keyword := text.Keyword(value)
+	truth = keyword == "TRUE" || keyword == "1"
+	return truth, truth || keyword == "FALSE" || keyword == "0"
 }

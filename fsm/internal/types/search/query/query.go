@@ -3,7 +3,8 @@
 //	(@title:(red shoe*) -@brand:{acme} @price:[10 (50])=>[KNN 5 @picture $blob]
 //
 // [Parse] returns a tree of nodes, which package index evaluates. The tree is self-contained: fields are resolved, parameters are filled
-// in, stop words are removed, terms have the form in which they are indexed, and each word has become the union of itself and its stem.
+// in, stop words are removed, terms have the form in which they are indexed, and each word has become the union of itself and its
+// expansions, such as its stem (expansion.go).
 //
 // The dialects differ in precedence (parser.go), and dialect 1 lacks parameters, vectors and a few operators.
 package query
@@ -11,6 +12,7 @@ package query
 import (
 	"github.com/redraftdb/redraft/fsm/geo"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/shape"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 )
@@ -27,7 +29,7 @@ const (
 type Options struct {
 	Dialect     int               // 0 means 1; dialects above 2 have the syntax of 2
 	Params      map[string][]byte // PARAMS
-	Verbatim    bool              // words do not match by their stems
+	Verbatim    bool              // words match only themselves
 	NoStopWords bool              // stop words stay in the query
 	Language    string            // empty for the language of the index
 	Slop        *int              // SLOP; nil or negative for no limit
@@ -35,6 +37,16 @@ type Options struct {
 	InFields    []string          // the TEXT fields to search; empty for all
 	Filters     [][][]byte        // the three arguments of each FILTER
 	GeoFilters  [][][]byte        // the five arguments of each GEOFILTER
+
+	// Basic leaves out what feature level 12 has added or corrected.
+	Basic    bool
+	Patterns PatternLimits
+}
+
+// PatternLimits limit the patterns of a query. The zero value limits nothing.
+type PatternLimits struct {
+	MinAffix int64 // a prefix, suffix or infix with fewer bytes matches nothing
+	MaxTerms int64 // a pattern stands for at most this many terms of a field
 }
 
 // A Query is a parsed query. It is immutable, and belongs to the definition with which it was parsed.
@@ -49,6 +61,14 @@ type Query struct {
 
 // Distances returns the names of the distances that the query yields for each hit.
 func (q *Query) Distances() []string { return q.distances }
+
+// Tokenizer returns the rules by which the index splits texts.
+func (q *Query) Tokenizer() text.Tokenizer {
+	if q.language == text.Chinese { // its punctuation always separates words
+		return text.UnicodeTokenizer
+	}
+	return q.def.Tokenizer
+}
 
 // KNN returns the K of the KNN clause and the position of its distance in Distances, if there is such a clause.
 func (q *Query) KNN() (k, distance int, ok bool) {
@@ -75,6 +95,7 @@ const (
 	Places             // those with a point in the Circle
 	Vectors            // those with a vector within the radius of the Similarity
 	Missing            // those without the field
+	Shapes             // those with a shape that has the Relation to the Shape
 )
 
 // A Node is a node of a query tree. Its Op says which of the other fields it uses.
@@ -87,10 +108,18 @@ type Node struct {
 	Fields     []*schema.Field // in the order of the definition; exactly one, except for Words
 	Terms      []string
 	Patterns   []text.Pattern
-	Expanded   bool // the term is the stem of a word of the query
+	MaxTerms   int64 // see PatternLimits
+	Expanded   bool  // the terms are not a word of the query, but stand for it
 	Range      Range
 	Circle     *geo.Shape
 	Similarity *Similarity
+	Shape      *shape.Shape
+	Relation   shape.Relation
+
+	sound    bool // the term is the sound of a word of the query
+	synonyms bool // the terms are the synonyms in group
+	group    string
+	wkt      string // the text of Shape
 }
 
 // AnySlop is the value of Slop that means no limit.

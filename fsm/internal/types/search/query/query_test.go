@@ -86,8 +86,8 @@ var queries = [][3]string{
 	{"*=>[KNN 1 @v $v AS n]", "Property `n` already exists in schema", invalid},
 	{"*=>[KNN 1 @v $v AS d]=>{$yield_distance_as:e}", "Distance field was specified twice", invalid},
 	{"*=>[KNN 1 @v $v EPSILON 1]", "Invalid option", invalid},
-	{"x=>{$phonetic:true}", "ERR PHONETIC is not supported", same},
-	{"@p:[within $w]", "ERR GEOSHAPE is not supported", same},
+	{"x=>{$phonetic:true}", "field does not support phonetics", same},
+	{"@p:[within $v]", "Expected a GEOSHAPE field", invalid},
 }
 
 func TestParse(t *testing.T) {

@@ -19,13 +19,14 @@ type tokens struct {
 	token, following token  // the next two tokens
 	lastText         string // text of the latest token that had any, for error messages
 	count, bytes     int    // counted against MaxTokens and MaxBytes
+	basic            bool   // see Options.Basic
 	params           map[string][]byte
 	meter            module.Meter
 	err              error
 }
 
-func newTokens(input []byte, o Options, m module.Meter) tokens {
-	s := tokens{dialect1: o.Dialect < 2, params: o.Params, meter: m}
+func newTokens(input []byte, t text.Tokenizer, o Options, m module.Meter) tokens {
+	s := tokens{dialect1: o.Dialect < 2, tokenizer: t, basic: o.Basic, params: o.Params, meter: m}
 	if s.countBytes(len(input)) {
 		s.input = string(input)
 	}
@@ -101,14 +102,24 @@ func (s *tokens) require(ok bool) token {
 func (s *tokens) expect(k kind) token { return s.require(s.token.kind == k && !s.token.isPattern()) }
 
 // term reads a token that stands for one string, and returns the string.
-func (s *tokens) term() string { return s.value(s.require(s.token.isTerm())) }
+func (s *tokens) term() string { return s.value(s.termToken()) }
+
+func (s *tokens) termToken() token { return s.require(s.token.isTerm()) }
 
 // value returns the text of a token without escapes, or the value of a parameter.
 func (s *tokens) value(t token) string {
 	if t.kind == parameter {
 		return string(s.parameter(t))
 	}
-	return unescape(t.text)
+	return s.unescape(t.text)
+}
+
+// text is like value, but for a word or a tag. It also removes the escapes from the value of a parameter.
+func (s *tokens) text(t token) string {
+	if t.kind == parameter && !s.basic {
+		return s.unescape(s.value(t))
+	}
+	return s.value(t)
 }
 
 func (s *tokens) parameter(t token) []byte {
@@ -132,13 +143,19 @@ func (s *tokens) pattern() text.Pattern {
 		return text.Pattern{Form: text.Wildcard, Text: s.value(token{kind: parameter, text: t.text[1:]})}
 	case t.kind == wildcard:
 		return text.Pattern{Form: text.Wildcard, Text: t.text}
-	case t.starBefore && t.starAfter:
-		return text.Pattern{Form: text.Infix, Text: s.value(t)}
-	case t.starBefore:
-		return text.Pattern{Form: text.Suffix, Text: s.value(t)}
-	default:
-		return text.Pattern{Form: text.Prefix, Text: s.value(t)}
 	}
+	return text.Pattern{Form: affixForm(t.starBefore, t.starAfter), Text: s.text(t)}
+}
+
+// affixForm returns the form of a word that has a star on one side, or on both.
+func affixForm(starBefore, starAfter bool) text.Form {
+	switch {
+	case starBefore && starAfter:
+		return text.Infix
+	case starBefore:
+		return text.Suffix
+	}
+	return text.Prefix
 }
 
 // bound reads the lower or upper bound of a range. The "(" of an exclusive bound may also be part of a parameter's value.

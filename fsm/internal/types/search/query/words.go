@@ -31,7 +31,7 @@ func (p *parser) narrow(names []string) {
 	if p.query.def.NoFields {
 		return
 	}
-	var inner scope
+	inner := scope{narrowed: true}
 	for _, f := range p.scope.fields {
 		p.meter.Spend(int64(len(names)) * int64(1+len(f.Name)/64))
 		if !slices.Contains(names, f.Name) {
@@ -41,6 +41,9 @@ func (p *parser) narrow(names []string) {
 		inner.fields = append(inner.fields, f)
 		if !f.NoStem {
 			inner.stemmed = append(inner.stemmed, f)
+		}
+		if isPhonetic(f) {
+			inner.phonetic = append(inner.phonetic, f)
 		}
 	}
 	p.scope = inner
@@ -54,33 +57,26 @@ func (p *parser) wordsNode() *Node {
 	return n
 }
 
-// word reads a word. The node matches the word itself, the words with the same stem, and the stem where it occurs as a word.
+// word reads a word.
 func (p *parser) word() *Node {
-	term := text.Lower(p.term())
-	n := p.termNode(term)
-	if n == nil || term == "" || p.options.Verbatim || len(p.scope.stemmed) == 0 {
-		return n
+	t := p.termToken()
+	var parts []*Node
+	for _, term := range p.termsOf(t) {
+		if term == "" && t.kind == parameter {
+			p.requireIndexEmpty(p.scope.fields)
+		}
+		parts = append(parts, p.expanded(term))
 	}
-	expansion := func(term string) *Node {
-		e := p.wordsNode()
-		e.Fields = p.scope.stemmed
-		e.Terms = []string{term}
-		e.Expanded = true
-		return e
-	}
-	p.meter.Spend(text.WorkStem)
-	stem := p.query.language.Stem(term)
-	if stem == term {
-		return newNode(Or, n, expansion(text.StemMark+stem))
-	}
-	return newNode(Or, n, expansion(text.StemMark+stem), expansion(stem))
+	return p.combine(And, parts)
 }
 
 // termNode returns the node for exactly one term, or nil for a stop word.
 func (p *parser) termNode(term string) *Node {
 	switch {
 	case term == "":
-		p.requireIndexEmpty(p.scope.fields)
+		if p.scope.narrowed || p.basic {
+			p.requireIndexEmpty(p.scope.fields)
+		}
 	case term < text.FirstWord: // only a parameter can yield such a term, and no indexed word matches it
 		return newNode(Nothing)
 	case !p.options.NoStopWords && p.query.def.StopWords.Has(term):
@@ -100,8 +96,22 @@ func (p *parser) requireIndexEmpty(fields []*schema.Field) {
 func (p *parser) patternNode(pattern text.Pattern) *Node {
 	pattern.Text = text.Lower(pattern.Text)
 	n := p.wordsNode()
-	n.Patterns = []text.Pattern{pattern}
+	if !p.addPattern(n, pattern) {
+		return newNode(Nothing)
+	}
 	return n
+}
+
+// addPattern adds a pattern to a node, unless it is too short to match anything.
+func (p *parser) addPattern(n *Node, pattern text.Pattern) (added bool) {
+	limits := p.options.Patterns
+	isAffix := pattern.Form == text.Prefix || pattern.Form == text.Suffix || pattern.Form == text.Infix
+	if isAffix && limits.MinAffix > 1 && int64(len(pattern.Text)) < limits.MinAffix {
+		return false
+	}
+	n.Patterns = append(n.Patterns, pattern)
+	n.MaxTerms = limits.MaxTerms
+	return true
 }
 
 // fuzzy reads a word between percent signs.
@@ -110,7 +120,7 @@ func (p *parser) fuzzy() *Node {
 	for pattern.Edits < text.MaxEdits && p.accept('%') {
 		pattern.Edits++
 	}
-	pattern.Text = p.term()
+	pattern.Text = p.text(p.termToken())
 	for range pattern.Edits {
 		p.expect('%')
 	}
@@ -124,13 +134,17 @@ func (p *parser) phrase() *Node {
 	switch {
 	case p.dialect1:
 		for more := true; more; more = p.token.isTerm() {
-			words = append(words, p.termNode(text.Lower(p.term())))
+			for _, term := range p.termsOf(p.termToken()) {
+				words = append(words, p.termNode(term))
+			}
 		}
 		p.expect('"')
 	case t.text == "":
 		return p.termNode("")
 	default:
-		for w := range text.Words(t.text) {
+		all, work := p.query.def.Words(t.text, p.query.language)
+		p.meter.Spend(work)
+		for w := range all {
 			p.countToken()
 			if p.err != nil {
 				return nil

@@ -111,6 +111,7 @@ func (l *loader) decorate(f *schema.Field, v expr.Value) expr.Value {
 	case !l.stored.fits(v.Size() + len(matches)*(len(tags.Open)+len(tags.Close)+len(d.summary.Separator))):
 		return v
 	case d.shortened.has(f):
+		d.summary.Tokenizer = l.query.Tokenizer()
 		return expr.String(d.summary.Of(v.Text(), matches, tags))
 	}
 	return expr.String(tags.Mark(v.Text(), matches))

@@ -1,7 +1,6 @@
 package request
 
 import (
-	"cmp"
 	"encoding/binary"
 	"math"
 	"strings"
@@ -16,13 +15,16 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// info is the job of FT.INFO. The reply has Redis' names in Redis' order, because clients read it by position. It leaves out most
-// figures about structures that redraft does not have.
+// info is the job of FT.INFO. The reply has Redis' names in Redis' order, because clients read it by position. The figures about
+// structures that redraft does not have are 0.
 type info struct {
 	budget   *pipeline.Budget
 	def      *schema.Definition
 	stats    index.Stats
 	progress float64 // indexing progress, from 0 to 1, of the group that is furthest behind
+
+	complete bool // the feature level has all of Redis' names, and the figures of the fields
+	fields   fieldFigures
 }
 
 // counters returns the figures that add up over groups, in the order in which a partial result encodes them.
@@ -35,6 +37,9 @@ func (n *info) gather(ctx *call.Context, t Target, _ bool) error {
 	n.def = t.Index.Definition()
 	n.stats = t.Index.Stats(ctx)
 	n.progress = t.Progress
+	if n.complete {
+		n.fields = t.Index.FieldStats(ctx)
+	}
 	for _, arg := range n.def.Args() {
 		ctx.Spend(call.WorkCopy + int64(len(arg)/call.BytesPerUnit))
 	}
@@ -46,7 +51,11 @@ func (n *info) appendPartial(dst []byte) []byte {
 	for _, counter := range n.counters() {
 		dst = binary.AppendUvarint(dst, uint64(*counter))
 	}
-	return wire.AppendBytes(wire.AppendBytes(dst, n.stats.LastError), n.stats.LastErrorKey)
+	dst = wire.AppendBytes(wire.AppendBytes(dst, n.stats.LastError), n.stats.LastErrorKey)
+	if n.complete {
+		dst = n.fields.append(dst)
+	}
+	return dst
 }
 
 func (n *info) readPartial(r *wire.Reader) error {
@@ -79,12 +88,15 @@ func (n *info) readPartial(r *wire.Reader) error {
 		n.stats.LastError = problem
 		n.stats.LastErrorKey = key
 	}
+	if n.complete {
+		return n.fields.add(r)
+	}
 	return nil
 }
 
 func (n *info) answer(out reply.Sink) error {
 	def := n.def
-	if def == nil {
+	if def == nil || (n.complete && len(n.fields) < len(def.Fields)) {
 		return pipeline.ErrDamaged
 	}
 	var r report
@@ -99,10 +111,20 @@ func (n *info) answer(out reply.Sink) error {
 		}
 	})
 	n.addFigures(&r)
+	if n.complete {
+		addUsage(&r)
+	}
 	if def.CustomStopWords {
 		r.words("stopwords_list", def.StopWords)
 	}
+	if n.complete {
+		r.add("dialect_stats", zeros("dialect_1", "dialect_2", "dialect_3", "dialect_4").write)
+	}
 	r.add("Index Errors", n.writeErrors)
+	if n.complete {
+		r.add("field statistics", func(out reply.Sink) { n.fields.write(out, def) })
+		r.add("create_arguments", n.writeArguments)
+	}
 	r.write(out)
 	return nil
 }
@@ -113,30 +135,73 @@ func (n *info) addFigures(r *report) {
 	if n.progress < 1 {
 		indexing = 1
 	}
+	absent := func(names ...string) {
+		for _, name := range names {
+			if n.complete {
+				r.number(name, 0)
+			}
+		}
+	}
 	r.integer("num_docs", s.Documents)
 	r.integer("max_doc_id", s.IDs)
 	r.integer("num_terms", s.Terms)
 	r.integer("num_records", s.Records)
 	r.number("inverted_sz_mb", float64(s.InvertedBytes)/mb)
 	r.number("vector_index_sz_mb", float64(s.VectorBytes)/mb)
+	if n.complete {
+		r.integer("total_inverted_index_blocks", s.Terms) // each term has at least one
+	}
 	r.number("offset_vectors_sz_mb", 0) // positions and keys are stored in the documents, and counted there
 	r.number("doc_table_size_mb", float64(s.DocumentBytes)/mb)
+	absent("sortable_values_size_mb")
 	r.number("key_table_size_mb", 0)
+	absent("tag_overhead_sz_mb", "text_overhead_sz_mb")
 	r.number("total_index_memory_sz_mb", float64(s.InvertedBytes+s.VectorBytes+s.DocumentBytes)/mb)
+	if n.complete {
+		r.number("geoshapes_sz_mb", n.fields.bytesOf(n.def, schema.Shape)/mb)
+	}
 	r.number("records_per_doc_avg", float64(s.Records)/float64(max(1, s.Documents)))
 	r.number("bytes_per_record_avg", float64(s.InvertedBytes)/float64(max(1, s.Records)))
 	r.number("offsets_per_term_avg", float64(s.Positions)/float64(max(1, s.Records)))
 	r.number("offset_bits_per_record_avg", 0)
 	r.integer("hash_indexing_failures", s.Failures)
+	absent("total_indexing_time")
 	r.integer("indexing", indexing)
 	r.number("percent_indexed", n.progress)
 }
 
-func (n *info) writeErrors(out reply.Sink) {
+// addUsage adds the figures about uses, garbage collection and cursors. The replicated state has none of them.
+func addUsage(r *report) {
+	r.integer("number_of_uses", 0)
+	r.integer("cleaning", 0)
+	var collector report
+	for _, name := range [...]string{"bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms", "last_run_time_ms",
+		"gc_numeric_trees_missed", "gc_blocks_denied"} {
+		collector.number(name, 0)
+	}
+	r.add("gc_stats", collector.write)
+	r.add("cursor_stats", zeros("global_idle", "global_total", "index_capacity", "index_total").write)
+}
+
+func zeros(names ...string) *report {
 	var r report
-	r.integer("indexing failures", n.stats.Failures)
-	r.word("last indexing error", cmp.Or(n.stats.LastError, "N/A"))
-	r.add("last indexing error key", func(out reply.Sink) { out.Text(cmp.Or(n.stats.LastErrorKey, "N/A")) })
+	for _, name := range names {
+		r.integer(name, 0)
+	}
+	return &r
+}
+
+// writeArguments writes the arguments of FT.CREATE after the name. Redis has no such item, and hides some options.
+func (n *info) writeArguments(out reply.Sink) {
+	args := n.def.Args()[1:]
+	out.Array(len(args))
+	for _, arg := range args {
+		out.Bulk(arg)
+	}
+}
+
+func (n *info) writeErrors(out reply.Sink) {
+	r := errorReport(n.stats.Failures, n.stats.LastError, n.stats.LastErrorKey)
 	r.word("background indexing status", "OK")
 	r.write(out)
 }
@@ -177,6 +242,8 @@ func writeField(out reply.Sink, f *schema.Field) {
 		r.number("WEIGHT", f.Weight)
 	case schema.Tag:
 		r.word("SEPARATOR", strings.TrimSuffix(string([]byte{f.Separator}), "\x00"))
+	case schema.Shape:
+		r.word("coord_system", f.SystemName())
 	case schema.Vector:
 		addVectorOptions(&r, f.Vector)
 	}

@@ -14,7 +14,9 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/lexicon"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -29,6 +31,16 @@ type Target struct {
 	Index    *index.Index
 	Progress float64 // the fraction of the existing keys that the index has scanned; 1 once the index is built
 	Settings Settings
+	Patterns query.PatternLimits
+
+	Dictionaries lexicon.Lists
+}
+
+// parse parses a query for the index.
+func (t Target) parse(text []byte, o query.Options, m module.Meter) (*query.Query, error) {
+	o.Basic = !t.Settings.production()
+	o.Patterns = t.Patterns
+	return query.Parse(text, t.Index.Definition(), o, m)
 }
 
 // A Command is a command whose reply depends on all keys of an index. Its number is the first byte of its partial results.
@@ -68,7 +80,7 @@ func (c Command) parse(a *arguments) (j job) {
 	case Hybrid:
 		j = parseHybrid(a)
 	case Info:
-		j = &info{budget: a.budget}
+		j = &info{budget: a.budget, complete: a.settings.production()}
 	case TagValues:
 		j = &tagValues{field: a.next("the field"), budget: a.budget}
 	case Profile:

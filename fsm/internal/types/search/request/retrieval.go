@@ -55,7 +55,7 @@ func (r *retrieval) restrict(s Settings, maxRows int) {
 }
 
 func (r *retrieval) parseQuery(text []byte, t Target) (*query.Query, error) {
-	return query.Parse(text, t.Index.Definition(), r.syntax, r.budget)
+	return t.parse(text, r.syntax, r.budget)
 }
 
 // mainQuery returns the parsed form of r.text.

@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/lexicon"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
@@ -18,22 +19,32 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// maxEdits is the largest value of DISTANCE. A fuzzy word in a query has the same limit.
-const maxEdits = 3
+// maxEdits is the largest value of DISTANCE. Below call.LevelProduction it is text.MaxEdits.
+const maxEdits = 4
+
+// Redis' errors about the options.
+const (
+	errNoDistance   schema.Error = "DISTANCE arg is given but no DISTANCE comes after"
+	errDistance     schema.Error = "bad distance given, distance must be a natural number between 1 to 4"
+	errNoTerms      schema.Error = "TERM arg is given but no TERM params comes after"
+	errTerms        schema.Error = "bad format, exclude/include operation was not given"
+	errNoDictionary schema.Error = "Dict does not exist: %.100s"
+)
 
 // A spelling is the job of FT.SPELLCHECK. For each word of a query that no document has, it runs a fuzzy query, and counts how many
 // hits contain each similar word.
 type spelling struct {
-	search    retrieval
-	query     *query.Query
-	edits     int
-	documents uint64
-	words     []*checkedWord // in the order of the query
+	search             retrieval
+	query              *query.Query
+	edits              int
+	included, excluded []string // the names of dictionaries: with more suggestions, and with words that count as known
+	documents          uint64
+	words              []*checkedWord // in the order of the query
 }
 
 type checkedWord struct {
 	term        string
-	known       bool              // some document contains the term
+	known       bool              // some document contains the term, or an excluded dictionary
 	suggestions []string          // without duplicates
 	counts      map[string]uint64 // the number of documents that contain each suggestion
 }
@@ -57,12 +68,17 @@ func parseSpelling(a *arguments) *spelling {
 	s.search.syntax.Verbatim = true
 	for a.more() {
 		keyword := a.keyword()
-		switch keyword {
-		case "DISTANCE":
-			s.edits = a.integer(keyword, 1, maxEdits)
-		case "DIALECT":
+		switch production := a.settings.production(); {
+		case keyword == "DISTANCE" && production:
+			a.require(1, errNoDistance)
+			a.failingAs(errDistance, func() { s.edits = a.integer(keyword, 1, maxEdits) })
+		case keyword == "DISTANCE":
+			s.edits = a.integer(keyword, 1, text.MaxEdits)
+		case keyword == "DIALECT", keyword == "PARAMS" && production:
 			s.search.parseQueryOption(keyword, a)
-		case "TERMS":
+		case keyword == "TERMS" && production:
+			s.parseTerms(a)
+		case keyword == "TERMS":
 			a.fail(schema.ErrUnsupported.With(keyword))
 		default:
 			a.failUnknown()
@@ -71,10 +87,29 @@ func parseSpelling(a *arguments) *spelling {
 	return s
 }
 
+// parseTerms reads what follows TERMS.
+func (s *spelling) parseTerms(a *arguments) {
+	a.require(2, errNoTerms)
+	switch operation, name := a.keyword(), a.next("TERMS"); operation {
+	case "INCLUDE":
+		s.included = append(s.included, name)
+	case "EXCLUDE":
+		s.excluded = append(s.excluded, name)
+	default:
+		a.fail(errTerms)
+	}
+}
+
 func (s *spelling) gather(ctx *call.Context, t Target, _ bool) error {
 	q, err := s.search.parseQuery(s.search.text, t)
 	if err != nil {
 		return err
+	}
+	for _, name := range slices.Concat(s.included, s.excluded) {
+		s.search.budget.Spend(call.WorkKey)
+		if !t.Dictionaries.Exists(name) {
+			return errNoDictionary.With(name)
+		}
 	}
 	s.query = q
 	s.documents = uint64(t.Index.Stats(ctx).Documents)
@@ -111,11 +146,15 @@ func (s *spelling) check(ctx *call.Context, t Target, term string, fields []*sch
 	s.words = append(s.words, w)
 	exact := s.queryFor(query.Node{Op: query.Words, Fields: fields, Terms: []string{term}})
 	hits, _, err := t.Index.Search(ctx, exact, index.SearchOptions{})
-	w.known = len(hits) > 0
+	s.search.budget.Spend(call.WorkKey * int64(len(s.excluded)))
+	w.known = len(hits) > 0 || slices.ContainsFunc(s.excluded, func(name string) bool { return t.Dictionaries.Has(name, term) })
 	if w.known || err != nil {
 		return err
 	}
 	pattern := text.Pattern{Form: text.Fuzzy, Text: term, Edits: s.edits}
+	if err := s.suggestIncluded(w, pattern, t.Dictionaries); err != nil {
+		return err
+	}
 	similar := s.queryFor(query.Node{Op: query.Words, Fields: fields, Patterns: []text.Pattern{pattern}})
 	hits, _, err = t.Index.Search(ctx, similar, index.SearchOptions{})
 	if err != nil {
@@ -134,6 +173,21 @@ func (s *spelling) check(ctx *call.Context, t Target, term string, fields []*sch
 		}
 	}
 	return stored.err
+}
+
+// suggestIncluded suggests the words of the included dictionaries that match a pattern.
+func (s *spelling) suggestIncluded(w *checkedWord, pattern text.Pattern, dictionaries lexicon.Lists) error {
+	for _, name := range s.included {
+		for word := range dictionaries.Words(name) {
+			if !pattern.Match(text.Lower(word), s.search.budget) {
+				continue
+			}
+			if err := w.suggest(word, 0, s.search.budget); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (s *spelling) appendPartial(dst []byte) []byte {

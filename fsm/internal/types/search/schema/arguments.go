@@ -11,6 +11,9 @@ import (
 type arguments struct {
 	rest [][]byte
 	err  error
+
+	basic  bool // see Defaults.Basic
+	stored bool // the arguments come from Definition.Args
 }
 
 func newArguments(args [][]byte) *arguments {
@@ -28,6 +31,13 @@ func (a *arguments) fail(err error) {
 	if a.err == nil {
 		a.rest = nil
 		a.err = err
+	}
+}
+
+// requireLevel fails if the named feature is not available at the feature level.
+func (a *arguments) requireLevel(feature string) {
+	if a.basic {
+		a.fail(ErrUnsupported.With(feature))
 	}
 }
 

@@ -38,8 +38,11 @@ const (
 	errFieldType      Error = "Invalid field type for field `%s`"
 	errSeparator      Error = "Tag separator must be a single character. Got `%s`"
 	errNoIndexMissing Error = "'Field cannot be defined with both `NOINDEX` and `INDEXMISSING` `%s` '"
-	errFieldLimit     Error = "Schema is limited to %d fields"
-	errTextLimit      Error = "Schema is limited to %d TEXT fields"
+	errNoMatcher      Error = "PHONETIC requires an argument"
+	errMatcher        Error = "Matcher Format: <2 chars algorithm>:<2 chars language>. Support algorithms: double metaphone (dm). " +
+		"Supported languages: English (en), French (fr), Portuguese (pt) and Spanish (es)"
+	errFieldLimit Error = "Schema is limited to %d fields"
+	errTextLimit  Error = "Schema is limited to %d TEXT fields"
 
 	errThreshold       Error = "Invalid TRAINING_THRESHOLD: cannot be lower than DEFAULT_BLOCK_SIZE (%d)"
 	errNoCompression   Error = "TRAINING_THRESHOLD is irrelevant when compression was not requested"

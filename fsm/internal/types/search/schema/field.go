@@ -1,6 +1,10 @@
 package schema
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/shape"
+)
 
 // parseFields parses all remaining arguments as field definitions, and appends the fields to d.Fields.
 func (d *Definition) parseFields(a *arguments) {
@@ -32,6 +36,7 @@ func (d *Definition) parseField(a *arguments) Field {
 	if a.accept("AS") {
 		f.Name = a.next("AS")
 	}
+	d.addMissingDot(a, &f.Source)
 	switch {
 	case !a.more():
 		a.fail(errNoType.With(f.Name))
@@ -51,7 +56,9 @@ func (d *Definition) parseField(a *arguments) Field {
 		f.Kind = Vector
 		f.parseVector(a)
 	case a.accept("GEOSHAPE"):
-		a.fail(ErrUnsupported.With("GEOSHAPE"))
+		a.requireLevel("GEOSHAPE")
+		f.Kind = Shape
+		f.System = parseSystem(a)
 	default:
 		a.fail(errFieldType.With(f.Name))
 	}
@@ -67,12 +74,13 @@ func (d *Definition) parseField(a *arguments) Field {
 func (f *Field) parseOption(a *arguments) bool {
 	switch {
 	case a.acceptFlag(f.flags()):
-	case a.peek(1) == "AS" || slices.Contains(kindNames[:], a.peek(1)):
+	case a.peek(1) == "AS" || a.isKind(a.peek(1)):
 		return false // the next argument starts a new field, even if it is named like an option
 	case f.Kind == Text && a.accept("WEIGHT"):
 		f.Weight = a.number("weight")
 	case f.Kind == Text && a.accept("PHONETIC"):
-		a.fail(ErrUnsupported.With("PHONETIC"))
+		a.requireLevel("PHONETIC")
+		f.Phonetic = parseMatcher(a)
 	case f.Kind == Tag && a.accept("SEPARATOR"):
 		s := a.next("SEPARATOR")
 		if len(s) == 1 && s[0] != 0 {
@@ -84,4 +92,31 @@ func (f *Field) parseOption(a *arguments) bool {
 		return false
 	}
 	return true
+}
+
+// isKind reports whether a keyword names a kind of field.
+func (a *arguments) isKind(keyword string) bool {
+	kind := slices.Index(kindNames[:], keyword)
+	return kind >= 0 && (Kind(kind) != Shape || !a.basic)
+}
+
+// parseSystem reads the coordinate system of a GEOSHAPE field, if one follows.
+func parseSystem(a *arguments) shape.System {
+	if a.accept("FLAT") {
+		return shape.Flat
+	}
+	a.accept("SPHERICAL")
+	return shape.Spherical
+}
+
+// parseMatcher reads the argument of PHONETIC. As in Redis, all languages have the same algorithm.
+func parseMatcher(a *arguments) string {
+	if !a.more() {
+		a.fail(errNoMatcher)
+	}
+	matcher := a.next("PHONETIC")
+	if !slices.Contains([]string{"dm:en", "dm:fr", "dm:pt", "dm:es"}, matcher) {
+		a.fail(errMatcher)
+	}
+	return matcher
 }

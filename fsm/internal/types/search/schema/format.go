@@ -25,6 +25,10 @@ func (d *Definition) Args() [][]byte {
 		}
 	}
 	c.addFlags(d.flags())
+	c.addAnalysis(d.Analysis)
+	if d.MaxIdle > 0 {
+		c.add("TEMPORARY", strconv.Itoa(d.MaxIdle))
+	}
 	if d.CustomStopWords {
 		c.addList("STOPWORDS", d.StopWords)
 	}
@@ -66,6 +70,11 @@ func (c *commandLine) addField(f *Field) {
 		c.add("SEPARATOR", string([]byte{f.Separator}))
 	case f.Kind == Vector:
 		c.addList(f.Vector.Algorithm.String(), f.vectorArgs())
+	case f.Kind == Shape:
+		c.add(f.SystemName())
+	}
+	if f.Phonetic != "" {
+		c.add("PHONETIC", f.Phonetic)
 	}
 	c.addFlags(f.flags())
 }

@@ -1,7 +1,9 @@
 package schema
 
 import (
+	"math"
 	"slices"
+	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
@@ -9,10 +11,29 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// Parse reads the arguments that follow FT.CREATE. An error's text is the complete reply to the client.
+// Defaults are what a new definition takes from its cluster.
+type Defaults struct {
+	Analysis
+	// Basic rejects the options that feature level 12 has added.
+	Basic bool
+}
+
+// Create reads the arguments that follow FT.CREATE. An error's text is the complete reply to the client.
+func Create(args [][]byte, defaults Defaults) (*Definition, error) {
+	a := newArguments(args)
+	a.basic = defaults.Basic
+	return parse(a, defaults.Analysis)
+}
+
+// Parse reads the result of Definition.Args.
 func Parse(args [][]byte) (*Definition, error) {
 	a := newArguments(args)
-	d := &Definition{Name: a.next("index name"), Score: 1, StopWords: text.DefaultStopWords()}
+	a.stored = true
+	return parse(a, RedisAnalysis())
+}
+
+func parse(a *arguments, analysis Analysis) (*Definition, error) {
+	d := &Definition{Name: a.next("index name"), Score: 1, StopWords: text.DefaultStopWords(), Analysis: analysis}
 	for a.err == nil && !a.accept("SCHEMA") {
 		d.parseOption(a)
 	}
@@ -20,12 +41,16 @@ func Parse(args [][]byte) (*Definition, error) {
 		d.Prefixes = []string{""}
 	}
 	d.NoHighlight = d.NoHighlight || d.NoOffsets
+	for _, p := range d.properties() {
+		d.addMissingDot(a, p.source)
+	}
 	return d.complete(a)
 }
 
 // Alter returns the definition after FT.ALTER, given the arguments that follow the name of the index. The old fields keep their positions.
-func (d *Definition) Alter(args [][]byte) (*Definition, error) {
+func (d *Definition) Alter(args [][]byte, defaults Defaults) (*Definition, error) {
 	a := newArguments(args)
+	a.basic = defaults.Basic
 	altered := *d
 	altered.Fields = slices.Clone(d.Fields)
 	altered.SkipInitialScan = a.accept("SKIPINITIALSCAN")
@@ -76,8 +101,13 @@ func (d *Definition) parseOption(a *arguments) {
 		if !a.accept("ENABLE") && !a.accept("DISABLE") {
 			a.fail(errIndexAll)
 		}
-	case a.peek(0) == "TEMPORARY", a.peek(0) == "ASYNC":
-		a.fail(ErrUnsupported.With(a.peek(0)))
+	case a.accept("TEMPORARY"):
+		a.requireLevel("TEMPORARY")
+		d.MaxIdle = parseMaxIdle(a)
+	case a.accept("ASYNC"): // has no effect, as in Redis
+		a.requireLevel("ASYNC")
+	case !a.basic && a.accept("NOSCOREIDX"): // obsolete
+	case !a.basic && d.Analysis.parseOption(a):
 	default:
 		a.fail(errUnknownArgument.With(a.rest[0]))
 	}
@@ -97,11 +127,35 @@ func parseLanguage(a *arguments) text.Language {
 	name := a.next("LANGUAGE")
 	l, ok := text.ParseLanguage(name)
 	if text.IsUnsupportedLanguage(name) {
-		a.fail(ErrUnsupported.With("LANGUAGE " + name))
-	} else if !ok {
+		a.requireLevel("LANGUAGE " + name)
+	}
+	if !ok {
 		a.fail(errLanguage)
 	}
 	return l
+}
+
+// parseMaxIdle reads the seconds of TEMPORARY. As in Redis, -1 means that the index is not temporary.
+func parseMaxIdle(a *arguments) int {
+	seconds := a.integer("TEMPORARY", -1, math.MaxInt)
+	if seconds < 0 {
+		return 0
+	}
+	return min(max(seconds, 1), math.MaxInt32)
+}
+
+// addMissingDot changes a JSON path such as $name to $.name, which is what it means in a schema. The JSON commands take it for a member
+// named "$name", and so do the indexes that were defined at earlier feature levels.
+func (d *Definition) addMissingDot(a *arguments, s *Source) {
+	rest, rooted := strings.CutPrefix(s.Identifier, "$")
+	lacksDot := rooted && rest != "" && rest[0] != '.' && rest[0] != '['
+	if !lacksDot || !d.OnJSON || a.basic || a.stored {
+		return
+	}
+	s.Identifier = "$." + rest
+	if len(s.Identifier) > MaxArgument {
+		a.fail(errLongArgument.With(MaxArgument))
+	}
 }
 
 // complete reads the fields, and returns the finished definition.

@@ -1,12 +1,14 @@
 // Package schema holds the definition of a search index: which keys it covers, and which of their fields it indexes, and how.
 //
-// [Parse] reads the arguments of FT.CREATE, and [Definition.Args] writes them again with all defaults spelled out. Snapshots store
-// that form, so Parse must accept it forever. A Definition never changes; FT.ALTER makes a new one with more fields.
+// [Create] reads the arguments of FT.CREATE, and [Definition.Args] writes them again with all defaults spelled out. Snapshots store
+// that form, so [Parse] must accept it forever. A Definition never changes; FT.ALTER makes a new one with more fields.
 package schema
 
 import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/lexicon"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/shape"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 )
@@ -39,6 +41,12 @@ type Definition struct {
 	CustomStopWords bool // STOPWORDS was given
 
 	Flags
+	Analysis
+
+	// MaxIdle is the number of seconds without a use after which the index and its keys are deleted. It is 0 unless the index is TEMPORARY.
+	MaxIdle int
+	// Synonyms are added to the words of queries, so they do not affect the contents of the index. They are not among the Args.
+	Synonyms lexicon.Synonyms
 
 	compileWork int64 // units of work spent on parsing the paths and the filter
 }
@@ -69,9 +77,10 @@ const (
 	Numeric
 	Geo
 	Vector
+	Shape
 )
 
-var kindNames = [...]string{"TEXT", "TAG", "NUMERIC", "GEO", "VECTOR"}
+var kindNames = [...]string{"TEXT", "TAG", "NUMERIC", "GEO", "VECTOR", "GEOSHAPE"}
 
 // String returns the name that the kind has in FT.CREATE.
 func (k Kind) String() string { return kindNames[k] }
@@ -84,6 +93,8 @@ type Field struct {
 	Kind     Kind
 
 	Weight      float64        // for TEXT
+	Phonetic    string         // for TEXT: the matcher, such as dm:en; empty if words do not match by their sound
+	System      shape.System   // for GEOSHAPE
 	Separator   byte           // for TAG; 0 if a string is a single tag
 	Vector      vector.Options // for VECTOR
 	Compression Compression    // for VECTOR
@@ -130,7 +141,14 @@ func (d *Definition) Bytes() int64 {
 	for i := range d.Fields {
 		n += perField + len(d.Fields[i].Identifier) + len(d.Fields[i].Name)
 	}
-	return int64(n) + perUnit*d.compileWork
+	return int64(n) + perUnit*d.compileWork + d.Synonyms.Bytes()
+}
+
+// WithSynonyms returns the definition with other synonyms.
+func (d *Definition) WithSynonyms(synonyms lexicon.Synonyms) *Definition {
+	changed := *d
+	changed.Synonyms = synonyms
+	return &changed
 }
 
 // Field returns the field that queries refer to by the given name.
@@ -152,6 +170,14 @@ func (d *Definition) TextFields() []*Field {
 		}
 	}
 	return fields
+}
+
+// SystemName returns the name of a GEOSHAPE field's coordinate system.
+func (f *Field) SystemName() string {
+	if f.System == shape.Flat {
+		return "FLAT"
+	}
+	return "SPHERICAL"
 }
 
 // FoldTag returns a tag as the field indexes it: in lower case, unless the field is CASESENSITIVE.

@@ -49,10 +49,11 @@ var definitions = [][2]string{
 	{"i SCHEMA v VECTOR FLAT 2 M 4", "Bad arguments for algorithm FLAT: M"},
 	{"i SCHEMA v VECTOR FLAT 2 DIM 4", "Missing mandatory parameter: cannot create FLAT index without specifying TYPE argument"},
 
-	{"i TEMPORARY 5 SCHEMA a TAG", "ERR TEMPORARY is not supported"},
-	{"i LANGUAGE chinese", "ERR LANGUAGE chinese is not supported"},
-	{"i SCHEMA a GEOSHAPE", "ERR GEOSHAPE is not supported"},
-	{"i SCHEMA a TEXT PHONETIC dm:en", "ERR PHONETIC is not supported"},
+	{"i TEMPORARY 5 ASYNC MINSTEMLEN 2 tokenizer unicode LANGUAGE chinese SCHEMA a GEOSHAPE b GEOSHAPE flat c TEXT PHONETIC dm:fr",
+		"i ON HASH PREFIX 1  LANGUAGE chinese SCORE 1 TOKENIZER UNICODE MINSTEMLEN 2 TEMPORARY 5 SCHEMA a AS a GEOSHAPE SPHERICAL " +
+			"b AS b GEOSHAPE FLAT c AS c TEXT WEIGHT 1 PHONETIC dm:fr"},
+	{"i TEMPORARY -1 TOKENIZER REDIS SCHEMA a GEO", defaults + "a AS a GEO"},
+	{"i SCHEMA a TEXT PHONETIC dm", errMatcher.Error()},
 }
 
 func TestParse(t *testing.T) {
@@ -72,7 +73,7 @@ func TestAlter(t *testing.T) {
 		{"SCHEMA ADD nostem TAG", errOptionAsName.With("nostem").Error()},
 		{"SCHEMA DROP a", "Unknown action passed to ALTER SCHEMA"},
 	} {
-		if got := show(d.Alter(split(c[0]))); got != c[1] || show(d, err) != old {
+		if got := show(d.Alter(split(c[0]), Defaults{})); got != c[1] || show(d, err) != old {
 			t.Errorf("%s: got %s from %s", c[0], got, show(d, err))
 		}
 	}
@@ -87,7 +88,7 @@ func TestLimits(t *testing.T) {
 		}
 		d, err := Parse(args)
 		if field == "a AS f%d TAG" {
-			d, err = d.Alter(split("SCHEMA ADD more TAG"))
+			d, err = d.Alter(split("SCHEMA ADD more TAG"), Defaults{})
 		}
 		if got := show(d, err); !strings.Contains(got, "limited to") {
 			t.Errorf("%.40s: got %.100s", field, got)
@@ -105,7 +106,7 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if altered, err := d.Alter(split(alter)); err == nil {
+		if altered, err := d.Alter(split(alter), Defaults{}); err == nil {
 			d = altered
 		}
 		if got, want := show(Parse(d.Args())), show(d, nil); got != want {

@@ -31,11 +31,8 @@ type Language uint8
 // The languages that have rules of their own.
 const (
 	English Language = 0
-	Chinese Language = firstNew
+	Chinese Language = 18
 )
-
-// firstNew is the first language that needs feature level 12.
-const firstNew = 18
 
 // languages is indexed by Language. Indexes store these numbers, so only append to it.
 var languages = [...]struct {
@@ -90,16 +87,11 @@ func IsUnsupportedLanguage(name string) bool {
 		"nepali", "serbian", "tagalog", "yiddish"}, Lower(name))
 }
 
-// IsNew reports whether the language needs feature level 12.
-func (l Language) IsNew() bool { return l >= firstNew }
-
 // String returns the name of the language, in lower case.
 func (l Language) String() string { return languages[l].name }
 
-const (
-	minStemmed = 4  // minimum length in bytes of a term that an index also stores under its stem
-	maxStemmed = 96 // maximum length in bytes of a term that is stemmed, because a stemmer can take quadratic time
-)
+// maxStemmed is the maximum length in bytes of a term that is stemmed, because a stemmer can take quadratic time.
+const maxStemmed = 96
 
 // WorkStem is the work of finding a stem, in the units of package call.
 const WorkStem = 60
@@ -115,14 +107,6 @@ func (l Language) Stem(term string) string {
 		return term
 	}
 	return env.Current()
-}
-
-// IndexedStem is like Stem, but for a term of a document. As in Redis, a short term is its own stem.
-func (l Language) IndexedStem(term string) string {
-	if len(term) < minStemmed {
-		return term
-	}
-	return l.Stem(term)
 }
 
 // StemMark is the prefix of the stems among the terms of an index. It distinguishes the stem "run" from the word "run". No word contains

@@ -12,8 +12,8 @@ import (
 func TestStems(t *testing.T) {
 	for _, c := range [][3]string{{"English", "running", "run"}, {"english", "generously", "generous"}, {"english", "fly", "fly"},
 		{"german", "kindern", "kind"}, {"french", "chevaux", "cheval"}, {"russian", "книгами", "книг"}, {"english", "\xffings", "\xffings"}} {
-		if l, ok := ParseLanguage(c[0]); !ok || l.IndexedStem(c[1]) != c[2] {
-			t.Errorf("%q: got %q", c, l.IndexedStem(c[1]))
+		if l, ok := ParseLanguage(c[0]); !ok || l.Stem(c[1]) != c[2] {
+			t.Errorf("%q: got %q", c, l.Stem(c[1]))
 		}
 	}
 }
@@ -67,8 +67,8 @@ func TestLanguages(t *testing.T) {
 	const added = "chinese armenian basque catalan greek hindi indonesian lithuanian nepali serbian yiddish"
 	for number, name := range strings.Fields(old + " " + added) {
 		l, ok := ParseLanguage(strings.ToUpper(name))
-		if !ok || int(l) != number || l.String() != name || l.IsNew() != strings.Contains(added, name) {
-			t.Errorf("%s: got number %d, %t, new %t", name, l, ok, l.IsNew())
+		if !ok || int(l) != number || l.String() != name || IsUnsupportedLanguage(name) != strings.Contains(added, name) {
+			t.Errorf("%s: got number %d, %t, new %t", name, l, ok, IsUnsupportedLanguage(name))
 		}
 	}
 	if _, ok := ParseLanguage("malay"); ok || Chinese.String() != "chinese" {
