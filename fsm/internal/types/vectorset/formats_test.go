@@ -98,7 +98,7 @@ func redisPayload(version uint64, elements ...redisElement) []byte {
 			w.String([]byte(e.name))
 			w.String(blob)
 			numbers := slices.Concat([]uint64{e.id, version << 24, uint64(len(e.links)), 64}, e.links, make([]uint64, version))
-			numbers = append(numbers, zeroScale().word())
+			numbers = append(numbers, scale{length: 1, peak: -1e30}.word()) // without Q8, Redis writes any peak
 			w.Unsigned(uint64(len(numbers)))
 			for _, n := range numbers {
 				w.Unsigned(n)

@@ -3,6 +3,7 @@ package vectorset
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -91,6 +92,9 @@ func (l *loader) readElement(withAttributes bool) bool {
 		return false
 	}
 
+	if s.encoding != vector.Bytes {
+		d.scale &= math.MaxUint32 // Redis does not initialize the peak if it has no use for it
+	}
 	v, validVector := s.graph.Vector(blob)
 	sc, validScale := scaleOf(d.scale)
 	if !validVector || !validScale { // Redis accepts NaN and infinity

@@ -1,6 +1,7 @@
 package vectorset
 
 import (
+	"hash/crc32"
 	"iter"
 	"math/bits"
 	"slices"
@@ -124,20 +125,27 @@ func (s *set) forget(e *element) {
 // put adds an element with the direction v, and sets its node. It replaces old, which is the element with the same name, or nil. A new node
 // chooses its links from ef candidates. put returns the work that it has done in the graph.
 func (s *set) put(old *element, e element, v vector.Vector, ef int) (work int64) {
-	if old != nil && s.graph.At(old.node) == v {
+	switch {
+	case old == nil:
+		e.node, work = s.nodeFor(e.name, v, ef)
+	case s.graph.At(old.node) == v:
 		s.forget(old)
-	} else if old != nil {
-		work = s.remove(old)
+		e.node = old.node
+	default:
+		removing := s.remove(old)
+		e.node, work = s.nodeFor(e.name, v, ef)
+		work += removing
 	}
-	node, found := s.graph.Find(v)
-	if !found {
-		var inserting int64
-		node, inserting = s.graph.Insert(v, ef)
-		work += inserting
-	}
-	e.node = node
 	s.store(&e)
 	return work
+}
+
+// nodeFor returns the node for a new element with the direction v, and the work that it has done. It inserts the node if necessary.
+func (s *set) nodeFor(name string, v vector.Vector, ef int) (node uint32, work int64) {
+	if node, found := s.graph.Find(v); found {
+		return node, s.graph.Share(node, crc32.ChecksumIEEE([]byte(name)), ef)
+	}
+	return s.graph.Insert(v, ef)
 }
 
 // remove removes an element, and also its node if no other element has it. It returns the work that it has done in the graph.

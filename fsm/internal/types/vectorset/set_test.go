@@ -153,12 +153,23 @@ func checkUsable(t *testing.T, s *set) {
 
 // TestGoldenSets: vectors, graph and memory are the same on every CPU. They may change only with the feature level.
 func TestGoldenSets(t *testing.T) {
-	want := []uint32{0x48b3af71, 0xe3353a16, 0x3d9ba899}
+	want := []uint32{0x40432e1e, 0x0e753eec, 0xfe2165f4}
 	for i, sh := range shapes() {
 		s := filled(sh, 600)
 		if got := crc32.ChecksumIEEE(fmt.Append(payloadOf(s), s.Bytes())); got != want[i] {
 			t.Errorf("%+v: the checksum is %#08x, want %#08x", sh, got, want[i])
 		}
+	}
+}
+
+// TestSharedNodeRises: a node with many elements gets the layers that some of them would have had.
+func TestSharedNodeRises(t *testing.T) {
+	s := emptySet(shape{dim: 1, encoding: vector.Bits, m: 4})
+	for i := range 100 {
+		change{name: fmt.Sprint(i), numbers: []float32{1}}.apply(s)
+	}
+	if s.graph.Len() != 1 || s.graph.Layers() < 3 {
+		t.Errorf("%d nodes in %d layers, want 1 in at least 3", s.graph.Len(), s.graph.Layers())
 	}
 }
 

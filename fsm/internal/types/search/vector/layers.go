@@ -35,7 +35,7 @@ func (x *Index) AddLayers() (work int64) {
 		tally.Spend(1)
 		if e.lacksLayers(id) {
 			e.walk.budget = budget{&tally, max(updateBudget/DefaultM, minDistances*e.space.work)}
-			e.raise(id)
+			e.raise(id, e.drawHeight(id))
 			raised++
 		}
 	}
@@ -48,15 +48,14 @@ func (x *Index) AddLayers() (work int64) {
 // lacksLayers reports whether id is a node that has only layer 0, but is due for more.
 func (g *graph) lacksLayers(id uint32) bool { return g.drawHeight(id) > 1 && g.height(id) == 1 }
 
-// raise gives a node its upper layers. It also links the node again in layer 0, which joins clusters that had no link between them.
-func (e *editor) raise(id uint32) {
-	height := e.drawHeight(id)
+// raise adds layers to a node. It also links the node again in layer 0, which joins clusters that had no link between them.
+func (e *editor) raise(id uint32, height int) {
 	surroundings := e.surroundings(e.vector(id), height)
 	for layer, near := range surroundings {
 		surroundings[layer] = slices.DeleteFunc(near, func(c candidate) bool { return c.id == id })
 	}
 	e.byHeight.Delete(e.rank(id))
-	e.links.Set(id, slices.Concat(e.links.Get(id), make([]links, height-1)))
+	e.links.Set(id, slices.Concat(e.links.Get(id), make([]links, height-e.height(id))))
 	e.byHeight.Insert(e.rank(id))
 	e.nodesChanged()
 	e.connect(id, surroundings)

@@ -135,20 +135,30 @@ func (g *Graph) WorkOfChange() int64 {
 // Insert adds a node for a vector that has none yet. The graph must have fewer than MaxNodes nodes. The node chooses its links from ef
 // candidates, or from MaxEFConstruction if that is less. Insert returns the node's id and the work that it has done, which is bounded.
 func (g *Graph) Insert(v Vector, ef int) (id uint32, work int64) {
-	e := g.editor
-	e.ef = max(min(ef, MaxEFConstruction), e.m)
-	work = g.edit(func() { id = e.insert(v, 0) })
+	work = g.edit(ef, func() { id = g.editor.insert(v, 0) })
 	return id, work
+}
+
+// Share takes the place of Insert for a vector that has a node already. It draws a height from seed, and raises the node if it is lower. So
+// a node that stands for many things is as high as the highest of their nodes would be, and as easy to find. Share returns the work that it
+// has done, which is bounded.
+func (g *Graph) Share(id, seed uint32, ef int) (work int64) {
+	height := g.graph.drawHeight(seed)
+	if height <= g.Height(id) {
+		return 0
+	}
+	return g.edit(ef, func() { g.editor.raise(id, height) })
 }
 
 // Delete removes a node, and returns the work that it has done, which is bounded.
 func (g *Graph) Delete(id uint32) (work int64) {
-	return g.edit(func() { g.editor.delete(id) })
+	return g.edit(0, func() { g.editor.delete(id) })
 }
 
 // edit runs a change within the budget of an update. It does not keep the buffers of the walk, because there may be many small graphs.
-func (g *Graph) edit(change func()) (work int64) {
+func (g *Graph) edit(ef int, change func()) (work int64) {
 	var tally module.Tally
+	g.editor.ef = max(min(ef, MaxEFConstruction), g.graph.m)
 	g.editor.walk.budget = budget{&tally, updateBudget}
 	change()
 	g.editor.walk = walk{graph: g.graph}
@@ -164,7 +174,8 @@ type Search struct {
 
 	// Allows reports whether a node may be found, and counts its own work. If it is nil, all nodes may be found.
 	Allows func(id uint32) bool
-	// Effort, unless it is 0, is about how many nodes a walk may expand. The search then settles for what the walk has found.
+	// Effort, unless it is 0, is about how many steps a walk may take. The first step finds the node at which the walk starts. The
+	// search settles for what the walk has found, unless that effort would pay for measuring all nodes.
 	Effort int64
 }
 
@@ -189,15 +200,17 @@ func (g *Graph) Nearest(s Search, m module.Meter) []Neighbor {
 // walk returns candidates for a search. ok is false if a scan is cheaper, or if the walk has found too few.
 func (g *Graph) walk(s Search, m module.Meter) (nodes []candidate, ok bool) {
 	ef := min(max(s.EF, s.Count), g.Len())
-	if s.Exact || g.Len() <= alwaysExact || ef*g.graph.m >= g.Len() {
+	workOfScan := int64(g.Len()) * g.WorkOfDistance()
+	effort := (min(s.Effort, MaxNodes) - 1) * (workExpand + int64(g.graph.m)*g.WorkOfDistance())
+	settles := s.Effort > 0 && effort < workOfScan
+	small := g.Len() <= alwaysExact || ef*g.graph.m >= g.Len()
+	if s.Exact || (small && !settles) {
 		return nil, false
 	}
-	w := walk{graph: g.graph, target: s.Vector, accepts: s.Allows, budget: budget{m, int64(g.Len()) * g.WorkOfDistance()}}
+	w := walk{graph: g.graph, target: s.Vector, accepts: s.Allows, budget: budget{m, workOfScan}}
 	starts := w.descend(0)
-	effort := min(s.Effort, MaxNodes) * (workExpand + int64(g.graph.m)*g.WorkOfDistance())
-	settles := 0 < effort && effort < w.left
 	if settles {
-		w.left = effort
+		w.left = effort - 1 // a budget of 0 would still pay for a step
 	}
 	nodes = w.search(starts, 0, ef)
 	if w.exhausted() {
