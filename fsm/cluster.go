@@ -53,3 +53,7 @@ func (m *Machine) OnShared(f func()) { m.core().OnShared(f) }
 // SharedItem returns the item that copies the shared state into a data group, and the version of that state. m must be the machine of group
 // 0. The item is harmless if it arrives late or twice.
 func (m *Machine) SharedItem() (item []byte, version uint64) { return m.core().SharedItem() }
+
+// CheckLinks returns an error if rules link keys of database 0 that are in different slots, so that the cluster cannot be sharded. The error
+// lists the keys. CheckLinks waits for the read lock.
+func (m *Machine) CheckLinks() error { return topology.CheckLinks(m.core()) }

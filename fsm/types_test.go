@@ -135,6 +135,10 @@ func afterWrites(check func(l *machinetest.Log, key string)) machinetest.Runner 
 // checkPayloads: a value survives DUMP, RESTORE, COPY and RENAME. Below its feature level, RESTORE refuses it.
 func checkPayloads(l *machinetest.Log, key string) {
 	l.Ask("PERSIST", key)
+	if ref, _ := l.State().Databases[0].Find([]byte(key)); len(l.State().Databases[0].LinksAt(ref)) > 0 { // copies have no links
+		l.Ask("COPY", key, "without links")
+		l.Ask("RENAME", "without links", key)
+	}
 	describe := func() string { return l.Ask("TYPE", key) + l.Ask("MEMORY", "USAGE", key) + l.Ask("DUMP", key) }
 	want := describe()
 	payload, _ := strconv.Unquote(strings.TrimSpace(l.Ask("DUMP", key)))

@@ -15,6 +15,10 @@ type Spread struct {
 	// NamesDatabases says that the numbers among the arguments after the last key are database numbers. ACL rules check them.
 	NamesDatabases bool
 
+	// FollowsLinks says that the command may also change or create keys that it does not name, such as the destinations of the rules of a
+	// time series. In a sharded cluster, each such key is in the slot of a key that the command names.
+	FollowsLinks bool
+
 	// Wraps, if not 0, is the index of the argument at which another command begins. Clients get the keys of the inner command from
 	// COMMAND GETKEYS. So the command has movable keys, and so does its container, because some clients look no further.
 	Wraps int

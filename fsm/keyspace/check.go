@@ -63,7 +63,7 @@ func (db *Database) Check() error {
 	if live := len(db.objects.items) - len(db.objects.free) - db.objects.retired; live != objects {
 		report("%d objects for %d records", live, objects)
 	}
-	return errors.Join(append(errs, db.checkVisible(), db.checkProducers())...)
+	return errors.Join(append(errs, db.checkVisible(), db.checkProducers(), db.checkTags())...)
 }
 
 // checkProducers compares the index of idempotent producers with the streams.
@@ -132,4 +132,25 @@ func (x *fieldIndex) len() int {
 		return x.order.Len()
 	}
 	return x.order.Len() + x.parked.Len()
+}
+
+// checkTags compares the index of tags with the values.
+func (db *Database) checkTags() (err error) {
+	keys, elements := 0, 0
+	db.eachStored(func(ref Ref) {
+		tags := tagsOf(db.objects.load(ref.record).large)
+		keys += min(1, len(tags))
+		elements += len(tags)
+		for _, tag := range tags {
+			if db.tags.order == nil {
+				err = fmt.Errorf("key %q has tags, and there is no index", db.Key(ref))
+			} else if _, found := db.tags.order.Get(taggedKey{tag, string(db.Key(ref))}); !found {
+				err = fmt.Errorf("key %q has the tag %q, which the index does not have", db.Key(ref), tag)
+			}
+		}
+	})
+	if db.tags.order != nil && (keys != len(db.tags.byKey) || elements != db.tags.order.Len()) {
+		err = fmt.Errorf("%d keys with %d tags are indexed as %d with %d", keys, elements, len(db.tags.byKey), db.tags.order.Len())
+	}
+	return err
 }

@@ -34,6 +34,7 @@ type Database struct {
 	deadlines *btree.BTreeG[deadline] // deadlines of keys
 	fields    fieldIndex              // deadlines of fields of hashes
 	producers fieldIndex              // for streams: when the next record of an idempotent producer expires
+	tags      tagIndex
 	lazyFree  lazyFree
 	defrag    defragCursor
 	now       Access    // the access word of keys that are added or replaced
@@ -131,6 +132,7 @@ func (db *Database) tableFor(slot uint16) *table.Table {
 func (db *Database) Delete(ref Ref) {
 	db.tableFor(ref.slot).Delete(ref.frag, uint32(ref.cell), db.mem.Epoch)
 	db.countKey(ref.slot, -1)
+	db.dropTags(ref)
 	db.dispose(ref)
 }
 

@@ -44,7 +44,7 @@ func (u *MemoryUse) Add(o MemoryUse) {
 // MemoryUse returns how much memory the database takes.
 func (db *Database) MemoryUse() MemoryUse {
 	u := MemoryUse{
-		Data:    db.cellBytes() - db.lazyFree.bytes + db.objects.bytes,
+		Data:    db.cellBytes() - db.lazyFree.bytes + db.objects.bytes + db.tags.bytes,
 		Tables:  tableEntrySize * int64(db.keys),
 		Expires: deadlineSize*int64(db.storedExpires()) + fieldIndexSize*int64(len(db.fields.at)),
 		Pending: db.mem.RetiredBytes + db.lazyFree.bytes + db.objects.retiredBytes,
@@ -82,7 +82,7 @@ func (db *Database) Size(ref Ref) int64 {
 		it := &db.objects.items[ref.object()]
 		if l, ok := it.value.(value.Large); ok {
 			// Avoid it.size here. It calls CellBytes, whose result changes when the value is forked, so a view must not call it.
-			n += objectSize + int64(len(it.key)) + l.Bytes()
+			n += objectSize + int64(len(it.key)) + l.Bytes() + tagsSize(db.Key(ref), tagsOf(l))
 		} else {
 			n += it.size()
 		}
@@ -103,6 +103,7 @@ func (db *Database) Resized(ref Ref) {
 	if ref.has(flagObject) {
 		db.objects.resized(ref.object())
 		db.indexProducers(ref)
+		db.indexTags(ref)
 	}
 }
 

@@ -103,6 +103,9 @@ func (db *Database) link(ref Ref, found bool, key []byte, cell arena.Ref) {
 	if found {
 		t.Replace(ref.frag, uint32(ref.cell), uint32(cell), db.mem.Epoch)
 		db.inherit(added.record, ref.record)
+		if added.Type() != TypeModule { // otherwise indexTags replaces them, which costs nothing if they are the same
+			db.dropTags(ref)
+		}
 		db.dispose(ref)
 	} else {
 		added.SetAccess(db.now)
@@ -118,6 +121,7 @@ func (db *Database) link(ref Ref, found bool, key []byte, cell arena.Ref) {
 		db.addDeadline(deadline{at, added.position, cell})
 	}
 	db.indexFields(added)
+	db.indexTags(added)
 }
 
 // dispose frees the record at ref, its object and its deadline, after the table has dropped it.

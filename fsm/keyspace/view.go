@@ -55,7 +55,7 @@ func (db *Database) FreezeVisible() *View {
 func (db *Database) FreezeReadable() (*View, *Database) {
 	v := db.Freeze()
 	frozen := &Database{mem: value.NewMemory(v.cells.Arena(), db.mem.Seed), slots: v.slots, blocks: db.blocks, keys: db.keys,
-		objects: v.objects, deadlines: db.deadlines.Copy()}
+		objects: v.objects, deadlines: db.deadlines.Copy(), tags: db.tags.freeze()}
 	if db.partition != nil {
 		frozen.partition = new(*db.partition)
 		frozen.partition.parked = db.partition.parked.Copy()

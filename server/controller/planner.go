@@ -121,7 +121,7 @@ func (c *Controller) CheckSpread() error {
 	case len(unknown) > 0:
 		return fmt.Errorf("this node has copies of groups %v, which the cluster map has never had: see its log", unknown)
 	}
-	return nil
+	return c.Root.CheckLinks()
 }
 
 // CheckRemove returns an error if a node must not be removed from the cluster now. It must be called on the leader of group 0.

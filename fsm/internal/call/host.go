@@ -22,6 +22,9 @@ type Host interface {
 
 	// HasDatabase reports whether a database is in the machine's group.
 	HasDatabase(db int) bool
+	// IsSharded reports whether the slots of database 0 may belong to different groups.
+	IsSharded() bool
+
 	// OnlySourceMayWrite reports whether the command must not change the data, because the cluster follows another server.
 	OnlySourceMayWrite() bool
 	// Follow makes the client of a read-only command, such as XREAD BLOCK, wait for the keys of r. It returns false if the client must not

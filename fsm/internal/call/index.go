@@ -2,7 +2,8 @@ package call
 
 import "github.com/redraftdb/redraft/fsm/reply"
 
-// IndexHooks are the command.Spec.Hooks of a command that names a search index. Each function may be nil.
+// IndexHooks are the command.Spec.Hooks of a command that finds its keys in an index: a search index, or the tags of values. Such a command
+// covers all groups, even in cluster mode, and its handler checks the user's permissions. Each function may be nil.
 type IndexHooks struct {
 	SlotHooks
 	// Merge writes the reply to a query from the partial results of all groups. It writes an error instead if merging needs more than

@@ -18,6 +18,7 @@ type State struct {
 	Sent        Sent               // not replicated
 	Guarded     bool               // commands must be checked against the ownership of slots (machine.Footprint)
 	Foreign     bool               // a command of another server is running (package source); not replicated
+	Replaying   bool               // an effect is running (see Effects). It has no machine, and must use no key but its own; not replicated
 	Observed    bool               // this node wants the events of Context.Overwritten; not replicated
 }
 

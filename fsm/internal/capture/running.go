@@ -70,7 +70,8 @@ func (r *Recorder) WriteChanged(kind changefeed.Kind) {
 
 // hasOneKey reports whether every invocation of a command names one key, and changes it only in the selected database.
 func hasOneKey(spec *command.Spec) bool {
-	return len(spec.Keys) == 1 && spec.FirstKey() == spec.LastKey() && !spec.MovableKeys() && !spec.Spread.NamesDatabases
+	return len(spec.Keys) == 1 && spec.FirstKey() == spec.LastKey() && !spec.MovableKeys() && !spec.Spread.NamesDatabases &&
+		!spec.Spread.FollowsLinks
 }
 
 // BeginCommand is called before a handler that may write.

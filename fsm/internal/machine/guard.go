@@ -17,7 +17,8 @@ import (
 //     database. The command answers with an error, because sending it to another group would not help.
 //
 // A command is refused in the same way if a pending transaction holds one of its keys (state.Holds). A script, and a command that finds keys
-// in the data, counts as using all keys in the slots of those that it declares.
+// in the data, counts as using all keys in the slots of those that it declares. Any other command also uses the keys that are linked to its
+// own (module.Linked).
 //
 // A command on all keys, such as DBSIZE or FLUSHALL, must not cover only some of them without the client's knowledge. A node whose
 // cluster map is out of date sends such a command to group 0. So once slots have left, group 0 refuses it in an item or a transaction.
@@ -46,6 +47,7 @@ type Footprint struct {
 	Flushes bool // a command deletes all keys of database 0
 
 	earlier *refusals  // what the current entry has refused so far; nil outside of an entry
+	nested  bool       // the commands are part of an item that has passed the check, and has begun to run
 	slots   *slots.Set // if not nil, collects the slots that the commands use
 }
 
@@ -125,13 +127,18 @@ func isHeld(st *state.State, u KeyUse) bool {
 func (f *Footprint) AddCommand(spec *command.Spec, db int, args [][]byte) {
 	st := f.State
 	write := f.Writing && call.MayChange(spec)
-	wholeSlots := (st.Holds != nil || f.Collect != nil) && (spec.Script != 0 || spec.DynamicKeysOption(args) != "")
+	checksKeys := st.Holds != nil || f.Collect != nil
+	followsLinks := spec.Spread.FollowsLinks && !f.Scripted // a script has its slots already, or runs on copies of single keys
+	wholeSlots := checksKeys && (spec.Script != 0 || followsLinks || spec.DynamicKeysOption(args) != "")
 	spec.EachKey(args, func(key []byte, channel bool) {
 		switch {
 		case channel:
 			f.addChannel(key)
 		case db == 0:
 			f.AddKeys(KeyUse{Slot: command.Slot(key), Key: key, WholeSlot: wholeSlots, Writes: write})
+			if checksKeys && !wholeSlots && !f.nested {
+				f.addLinks(key, write)
+			}
 		}
 	})
 	if !st.HasDatabase(db) && !spec.Is(command.PubSub) {
@@ -147,6 +154,17 @@ func (f *Footprint) AddCommand(spec *command.Spec, db int, args [][]byte) {
 	}
 	if UsesAllKeys(spec, db) {
 		f.addAllKeys(spec.IsWrite())
+	}
+}
+
+// addLinks adds the keys that the value of a key names.
+func (f *Footprint) addLinks(key []byte, write bool) {
+	db := f.State.Databases[0]
+	ref, _ := db.Find(key)
+	for _, name := range db.LinksAt(ref) {
+		if other := []byte(name); command.Slot(other) == command.Slot(key) {
+			f.checkHolds(KeyUse{Slot: command.Slot(other), Key: other, Writes: write})
+		}
 	}
 }
 
@@ -209,10 +227,10 @@ func (f *Footprint) addItem(m *Machine, spec *command.Spec, db int, args [][]byt
 }
 
 // refusesItem reports whether an item must be refused, and if so remembers that for the rest of the entry.
-func (m *Machine) refusesItem(spec *command.Spec, h *logitem.Header, args [][]byte) bool {
+func (m *Machine) refusesItem(spec *command.Spec, h *logitem.Header, args [][]byte, nested bool) bool {
 	e := &m.entry
 	f := &e.footprint
-	*f = Footprint{State: m.state, Writing: true, Partial: h.Partial, earlier: &e.refusals}
+	*f = Footprint{State: m.state, Writing: true, Partial: h.Partial, earlier: &e.refusals, nested: nested}
 	defer func() { f.State = nil }() // it must not keep a replaced state in memory
 	f.addItem(m, spec, h.DB, args)
 	if !f.Refused {

@@ -54,6 +54,9 @@ func (h host) Event(class call.EventClass, event string, db int, key []byte) {
 // HasDatabase implements call.Host.
 func (h host) HasDatabase(db int) bool { return h.ctx.State.HasDatabase(db) }
 
+// IsSharded implements call.Host.
+func (h host) IsSharded() bool { return h.ctx.Machine.group != 0 || h.ctx.State.ClusterMap.IsSpread() }
+
 // OnlySourceMayWrite implements call.Host.
 func (h host) OnlySourceMayWrite() bool { return h.ctx.State.OnlySourceMayWrite() }
 

@@ -45,7 +45,7 @@ func (ctx *Context) applyDecoded(decoded *decodedItem, seed uint64, out reply.Si
 	// A blocked command that is resumed is not checked again: freezing its slot would have completed the wait.
 	guarded := (m.state.MayRefuse() || e.refusals.any) && ctx.Waiting.Ready == nil
 	if guarded {
-		refused := m.refusesItem(spec, h, args)
+		refused := m.refusesItem(spec, h, args, ctx != e.writer)
 		if refused {
 			RefuseSlot(out)
 			return false

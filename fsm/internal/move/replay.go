@@ -19,7 +19,8 @@ func (t *Target) replay(r *record) bool {
 	if !s.parameters.Version.Known() {
 		return false
 	}
-	st := &call.State{Databases: []*keyspace.Database{t.DB}, Level: s.level, Seed: t.DB.Memory().Seed, Blocked: blocked.New()}
+	st := &call.State{Databases: []*keyspace.Database{t.DB}, Level: s.level, Seed: t.DB.Memory().Seed, Blocked: blocked.New(),
+		Replaying: true}
 	ctx := &call.Context{Host: silentHost{t.Codecs}, State: st, Parameters: &s.parameters, Out: reply.Discard, DB: t.DB, Writing: true}
 	ctx.Budget = call.UnboundedWork
 	for r.Len() > 0 {
@@ -60,6 +61,9 @@ func (silentHost) Event(call.EventClass, string, int, []byte) {}
 
 // HasDatabase implements call.Host.
 func (silentHost) HasDatabase(db int) bool { return db == 0 }
+
+// IsSharded implements call.Host.
+func (silentHost) IsSharded() bool { return true }
 
 // OnlySourceMayWrite implements call.Host.
 func (silentHost) OnlySourceMayWrite() bool { return false }

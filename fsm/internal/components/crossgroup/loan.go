@@ -121,7 +121,8 @@ func (r *runner) inspect(look func(ctx *machine.Context)) {
 func copyOf(ctx *machine.Context, key lentKey, ref keyspace.Ref, limit int64) []byte {
 	standIn := call.GroupHooksOf(ctx.Spec).StandIn
 	if standIn == nil && !key.replaced {
-		return wholeKey(ctx, key.name, ref, limit)
+		// The borrower cannot tell which links are in force, so it gets only those.
+		return wholeKey(ctx, key.name, ref, limit, func(link string) (string, bool) { return link, ctx.IsLinked(key.name, link) })
 	}
 	var words [][]byte
 	if standIn != nil {
@@ -156,13 +157,19 @@ func anyValueOfType(key []byte, typ keyspace.Type) [][]byte {
 }
 
 // wholeKey returns the item that stores the key at ref in ctx.DB with its deadline, or nil if its value takes more than limit bytes.
-func wholeKey(ctx *machine.Context, name []byte, ref keyspace.Ref, limit int64) []byte {
+// keeps is as for module.Linked.Relink.
+func wholeKey(ctx *machine.Context, name []byte, ref keyspace.Ref, limit int64, keeps func(link string) (string, bool)) []byte {
 	size := ctx.DB.Size(ref)
 	if size > limit {
 		return nil
 	}
 	const bytesPerUnit = 4
 	ctx.SpendUnchecked(size / bytesPerUnit)
-	payload := ctx.DB.AppendPayload(nil, ref, snapshot.VersionProducers)
+	var payload []byte
+	if len(ctx.DB.LinksAt(ref)) > 0 {
+		payload = ctx.DB.AppendRelinkedPayload(nil, ref, snapshot.VersionProducers, keeps)
+	} else {
+		payload = ctx.DB.AppendPayload(nil, ref, snapshot.VersionProducers)
+	}
 	return logitem.Append(nil, 0, [][]byte{[]byte("restore"), name, call.Decimal(ref.Deadline()), payload, []byte("REPLACE"), []byte("ABSTTL")})
 }

@@ -118,7 +118,7 @@ func (t *trial) changes(ctx *machine.Context) (all [][]byte, problem string) {
 		for _, key := range r.changed {
 			item := logitem.Append(nil, 0, [][]byte{[]byte("del"), key})
 			if ref, found := ctx.DB.Find(key); found {
-				item = wholeKey(ctx, key, ref, left)
+				item = wholeKey(ctx, key, ref, left, func(link string) (string, bool) { return link, true })
 			}
 			if item == nil {
 				return nil, errTooLarge()

@@ -120,6 +120,9 @@ func mapCommand(ctx *machine.Context) {
 	if err == nil {
 		next, err = next.Apply(change)
 	}
+	if err == nil && next.IsSpread() {
+		err = checkLinks(ctx.State)
+	}
 	switch {
 	case err != nil:
 		ctx.Out.Error("ERR " + err.Error())

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/fsm/value/number"
@@ -57,7 +58,11 @@ func dumpCommand(ctx *call.Context) {
 		const bytesConverted = 8 // bytes per unit of work, if each element must be converted
 		ctx.Spend(ctx.DB.Size(ref) / bytesConverted)
 	}
-	ctx.Scratch = ctx.Host.AppendPayload(ctx.Scratch[:0], ctx.DB, ref, version)
+	if len(ctx.DB.LinksAt(ref)) > 0 {
+		ctx.Scratch = ctx.DB.AppendRelinkedPayload(ctx.Scratch[:0], ref, version, module.Unlink)
+	} else {
+		ctx.Scratch = ctx.Host.AppendPayload(ctx.Scratch[:0], ctx.DB, ref, version)
+	}
 	ctx.Out.Bulk(ctx.Scratch)
 }
 
@@ -142,9 +147,16 @@ func restoreCommand(ctx *call.Context) {
 		deadline += ctx.Now // an overflow makes the time negative, so the key counts as expired, as in Redis
 	}
 	ctx.Host.CountPayloadCheck()
+	allowed := true
 	problem := readPayload(ctx, ctx.Args[3], func(scratch *keyspace.Database, ref keyspace.Ref) {
-		restore(ctx, key, scratch, ref, deadline, o)
+		allowed = mayRestoreLinks(ctx, key, scratch, ref)
+		if allowed {
+			restore(ctx, key, scratch, ref, deadline, o)
+		}
 	})
+	if !allowed {
+		problem = errLinkSlots
+	}
 	if problem != "" {
 		ctx.Out.Error(problem)
 		return

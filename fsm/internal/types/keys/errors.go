@@ -29,3 +29,6 @@ const (
 func errSortElements(n int) string {
 	return fmt.Sprintf("ERR the result of SORT with several GET patterns would have %d elements, and the limit is %d", n, maxSortElements)
 }
+
+// errLinkSlots is the error for a key that would be linked to a key in another slot of a sharded cluster. Redis does not have it.
+const errLinkSlots = "CROSSSLOT A rule links the key to a key in another slot. Give the keys the same hash tag, or delete the rule"

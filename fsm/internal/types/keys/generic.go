@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
@@ -159,6 +160,10 @@ func rename(ctx *call.Context, replace bool) bool {
 	if same {
 		return true
 	}
+	linked, ok := linkedKeys(ctx, ref, from, to)
+	if !ok {
+		return false
+	}
 	old := ctx.OldValueOf(to)
 	raw := ctx.Parameters.RawByKey(ctx.DB, ref)
 	ctx.DB.Rename(ref, to)
@@ -170,6 +175,7 @@ func rename(ctx *call.Context, replace bool) bool {
 	}
 	ctx.Touched(from)
 	ctx.TouchedIn(ctx.DBNumber, to)
+	renameLinks(ctx, from, to, linked)
 	ctx.Event(call.EventGeneric, "rename_from", from)
 	ctx.Event(call.EventGeneric, "rename_to", to)
 	ctx.Overwritten(to, old)
@@ -226,6 +232,7 @@ func copyCommand(ctx *call.Context) {
 	ref, _ = ctx.DB.Find(from)
 	raw := ctx.Parameters.RawByKey(ctx.DB, ref)
 	other.PutCopy(to, ctx.DB, ref)
+	other.Relink(to, module.Unlink)
 	if raw {
 		keepRaw(other, to)
 	}

@@ -1,0 +1,58 @@
+package keyspace
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// LinksAt returns the keys that the value at ref names (module.Linked), whether or not they name it in turn. ref need not refer to a key.
+// The caller must not change the result.
+func (db *Database) LinksAt(ref Ref) []string {
+	if v, ok := db.ModuleAt(ref).(module.Linked); ok {
+		return v.Links()
+	}
+	return nil
+}
+
+// LinksTo reports whether the value of the key from names the key to.
+func (db *Database) LinksTo(from, to string) bool {
+	ref, _ := db.Find([]byte(from))
+	return slices.Contains(db.LinksAt(ref), to)
+}
+
+// Relink calls module.Linked.Relink on the value of a key, if the key exists and has links.
+func (db *Database) Relink(key []byte, rename func(key string) (_ string, keep bool)) {
+	ref, _ := db.Find(key)
+	if len(db.LinksAt(ref)) == 0 {
+		return
+	}
+	db.WritableModule(ref).(module.Linked).Relink(rename)
+	ref, _ = db.Find(key)
+	db.Resized(ref)
+}
+
+// AppendRelinkedPayload is like AppendPayload, but for the value as it would be after Relink. The value at ref must have links.
+func (db *Database) AppendRelinkedPayload(dst []byte, ref Ref, version int, rename func(key string) (_ string, keep bool)) []byte {
+	v := db.ModuleAt(ref).(module.Linked).Clone()
+	v.Relink(rename)
+	return snapshot.AppendPayload(dst, version, func(out *snapshot.Writer) { out.ModuleKey(nil, v.Codec().ID(), v.Save) })
+}
+
+// LinksAcrossSlots yields the ends of the links that a sharded cluster cannot keep. The database must not change meanwhile.
+func (db *Database) LinksAcrossSlots() iter.Seq2[string, string] {
+	return func(yield func(from, to string) bool) {
+		db.EachTagged(module.TagLinked, func(from string) bool {
+			ref, _ := db.Find([]byte(from))
+			for _, to := range db.LinksAt(ref) {
+				if command.Slot([]byte(to)) != ref.slot && db.LinksTo(to, from) && !yield(from, to) {
+					return false
+				}
+			}
+			return true
+		})
+	}
+}
