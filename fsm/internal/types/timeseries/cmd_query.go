@@ -1,0 +1,286 @@
+package timeseries
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/timeseries/aggregate"
+	"github.com/redraftdb/redraft/fsm/internal/types/timeseries/chunk"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// The commands that select series by their labels have two phases. First each group finds its series and reads their samples. Then one
+// node puts the results in order, reduces them for GROUPBY, and writes the reply. Without sharding, the handler does both.
+
+// maxSelected is the number of names that SELECTED_LABELS takes at most.
+const maxSelected = 50
+
+// A query holds the arguments of such a command.
+type query struct {
+	form   form
+	filter filter
+	rangeQuery
+
+	withLabels bool
+	selected   []string // the names in SELECTED_LABELS
+
+	groupBy string
+	reducer aggregate.Kind // None without GROUPBY
+}
+
+// A form says what a query returns for each series.
+type form uint8
+
+const (
+	onlyKey form = iota
+	lastSample
+	sampleRange
+)
+
+// A queryParser parses the arguments of a command after its name. It returns an error text if they are invalid.
+type queryParser func(args words) (_ *query, problem string)
+
+func parseQueryIndex(args words) (q *query, problem string) {
+	q = &query{form: onlyKey}
+	q.filter, problem = parseFilter(args)
+	return q, problem
+}
+
+func parseMGet(args words) (q *query, problem string) {
+	q = &query{form: lastSample}
+	q.latest = args.index("LATEST") >= 0
+	conditions, found := args.after("FILTER")
+	if !found {
+		return nil, errArity
+	}
+	problem = q.parseSelected(args)
+	if problem == "" {
+		q.filter, problem = parseFilter(conditions)
+	}
+	return q, problem
+}
+
+func parseMRange(args words, reverse bool) (q *query, problem string) {
+	q = &query{form: sampleRange}
+	q.rangeQuery, problem = parseRange(args, reverse)
+	start, end := args.index("FILTER")+1, args.index("GROUPBY")
+	if end < 0 {
+		end = len(args)
+	}
+	if problem == "" && start == 0 {
+		problem = errNoFilter
+	}
+	if problem == "" {
+		problem = q.parseSelected(args)
+	}
+	switch {
+	case problem != "":
+		return nil, problem
+	case end < start:
+		return nil, errGroupPlace
+	case end == start:
+		return nil, errEmptyFilter
+	}
+	q.filter, problem = parseFilter(args[start:end])
+	if problem == "" && end < len(args) {
+		problem = q.parseGroups(args[end+1:])
+	}
+	return q, problem
+}
+
+func (q *query) parseGroups(args words) (problem string) {
+	if len(args) != 3 || !command.IsWord(args[1], "REDUCE") {
+		return errArity
+	}
+	q.groupBy, q.reducer = string(args[0]), aggregate.Parse(args[2])
+	if !q.reducer.Reduces() {
+		return errReducer
+	}
+	return ""
+}
+
+func (q *query) parseSelected(args words) (problem string) {
+	q.withLabels = args.index("WITHLABELS") >= 0
+	names, found := args.after("SELECTED_LABELS")
+	if !found {
+		return ""
+	}
+	for _, option := range []string{"AGGREGATION", "LIMIT", "GROUPBY", "REDUCE", "FILTER", "FILTER_BY_VALUE", "FILTER_BY_TS", "COUNT"} {
+		if end := names.index(option); end >= 0 {
+			names = names[:end]
+		}
+	}
+	switch {
+	case q.withLabels:
+		return errBothLabels
+	case len(names) > maxSelected:
+		return errManySelected
+	case len(names) == 0:
+		return errNoneSelected
+	}
+	for _, name := range names {
+		q.selected = append(q.selected, string(name))
+	}
+	return ""
+}
+
+// handle is the handler of the command.
+func (parse queryParser) handle(ctx *call.Context) {
+	spendParsing(ctx)
+	spendLists(ctx)
+	q, problem := parse(ctx.Args[1:])
+	var results []result
+	if problem == "" {
+		results, problem = q.find(ctx)
+	}
+	switch {
+	case problem != "":
+		refuse(ctx, problem)
+	case machine.ContextOf(ctx).Partial && !ctx.Scripted && !ctx.Access.Nested:
+		ctx.Out.Bulk(encodeResults(results))
+	default:
+		q.write(ctx.Out, q.reduce(results, ctx))
+	}
+}
+
+// find returns the results for the series of this group, ordered by key.
+func (q *query) find(ctx *call.Context) (results []result, problem string) {
+	perSeries := q.rangeQuery
+	if q.reducer != aggregate.None { // the direction and COUNT apply to the reduced series
+		perSeries.Reverse = false
+		if q.Reverse {
+			perSeries.count = math.MaxInt64
+		}
+	}
+	selectedBytes := 0
+	for _, name := range q.selected {
+		selectedBytes += labelReplyBytes + len(name)
+	}
+	r := reading{ctx: ctx}
+	for _, name := range q.filter.candidates(ctx) {
+		ctx.Spend(ctx.WorkToFind(len(name)))
+		key := []byte(name)
+		ref, _ := ctx.DB.Find(key)
+		s, _ := datatype.At[*series](ctx.DB, ref)
+		if ctx.DB.Hidden(ref) || ctx.HasExpired(ref) || !q.filter.accepts(ctx, s.labels) {
+			continue
+		}
+		found := result{key: name}
+		if q.form != onlyKey {
+			if !mayRead(ctx, key) {
+				return nil, errNoPermission
+			}
+			ctx.Lookup(key) // the key counts as used
+			found.labels = q.neededLabels(ctx, s.labels)
+		}
+		if q.form == lastSample {
+			found.samples = lastOf(ctx, key, s, q.latest)
+		} else if q.form == sampleRange {
+			found.samples = r.samples(&perSeries, key, s)
+		}
+		if r.empty > maxEmpty {
+			return nil, errManyEmpty
+		}
+		size := sampleBytes + len(name) + selectedBytes
+		for _, l := range found.labels {
+			size += (labelReplyBytes + len(l.tag)) * max(1, len(q.selected)/len(found.labels)) // a name may be selected repeatedly
+		}
+		r.keep(int64(size/call.DigitsPerUnit), size)
+		results = call.Append(results, found)
+	}
+	ctx.KeepReply(r.bytes)
+	return results, ""
+}
+
+// labelReplyBytes is the size of a label in a reply, without its text.
+const labelReplyBytes = 16
+
+// neededLabels returns the labels of a series that the second phase needs.
+func (q *query) neededLabels(ctx *call.Context, all []label) (needed []label) {
+	if q.withLabels && q.reducer == aggregate.None {
+		return all
+	}
+	for _, l := range all {
+		ctx.Spend(int64((1 + len(q.selected)) * (1 + len(l.name)/call.BytesPerUnit)))
+		isNeeded := l.name == q.groupBy
+		if q.reducer == aggregate.None {
+			isNeeded = slices.ContainsFunc(q.selected, func(name string) bool { return equalFold(l.name, name) })
+		}
+		if isNeeded {
+			needed = append(needed, l)
+		}
+	}
+	return needed
+}
+
+// mayRead reports whether the command's user may read a key. An item that names no user comes from a node or from another server.
+func mayRead(c *call.Context, key []byte) bool {
+	ctx := machine.ContextOf(c)
+	u := ctx.State.Users.Named(ctx.User)
+	if u == nil {
+		return ctx.User == ""
+	}
+	left := acl.Budget(ctx.Budget)
+	allowed := u.AllowsKey(key, command.Access, &left)
+	ctx.Spend(ctx.Budget - int64(left))
+	return allowed
+}
+
+// merge is the command's call.IndexHooks.Merge.
+func (parse queryParser) merge(args, parts [][]byte, out reply.Sink, maxWork int64) {
+	q, _ := parse(args[1:]) // the groups have accepted the arguments
+	var results []result
+	for _, part := range parts {
+		var ok bool
+		results, ok = decodeResults(results, part)
+		if !ok {
+			out.Error(errPartial)
+			return
+		}
+	}
+	slices.SortFunc(results, func(a, b result) int { return strings.Compare(a.key, b.key) })
+	meter := call.Meter{Budget: call.UnboundedWork}
+	if !meter.Within(maxWork, func() { results = q.reduce(results, &meter) }) {
+		out.Error(errMergeWork)
+		return
+	}
+	q.write(out, results)
+}
+
+// reduce applies GROUPBY to results that are ordered by key. It leaves out the series that lack the label.
+func (q *query) reduce(results []result, work module.Meter) (groups []result) {
+	if q.reducer == aggregate.None {
+		return results
+	}
+	results = slices.DeleteFunc(results, func(r result) bool { return len(r.labels) == 0 })
+	valueOf := func(r result) string { return r.labels[0].value } // see neededLabels
+	slices.SortStableFunc(results, func(a, b result) int {
+		work.Spend(1 + int64(len(valueOf(a))/call.BytesPerUnit))
+		return strings.Compare(valueOf(a), valueOf(b))
+	})
+	for len(results) > 0 {
+		value := valueOf(results[0])
+		group := result{key: q.groupBy + "=" + value}
+		var members [][]chunk.Sample
+		for ; len(results) > 0 && valueOf(results[0]) == value; results = results[1:] {
+			group.sources = append(group.sources, results[0].key)
+			members = append(members, results[0].samples)
+		}
+		aggregate.Reduce(q.reducer, members, work, func(s chunk.Sample) { group.samples = call.Append(group.samples, s) })
+		if q.Reverse {
+			slices.Reverse(group.samples)
+		}
+		group.samples = group.samples[:min(int64(len(group.samples)), q.count)]
+		group.labels = []label{newLabel(q.groupBy, value), newLabel("__reducer__", q.reducer.Lower()),
+			newLabel("__source__", strings.Join(group.sources, ","))}
+		groups = append(groups, group)
+	}
+	return groups
+}
