@@ -106,7 +106,7 @@ func (s *search) scoredTerms(q *query.Query) (terms []string) {
 			add(term)
 		}
 		for _, p := range n.Patterns {
-			s.eachMatchingWord(p, add)
+			s.eachMatchingWord(p, n.MaxTerms, add)
 		}
 	})
 	s.meter.SpendSorting(len(terms), size)
@@ -114,17 +114,22 @@ func (s *search) scoredTerms(q *query.Query) (terms []string) {
 	return slices.Compact(terms)
 }
 
-// eachMatchingWord visits the words of all TEXT fields that match a pattern. It may visit a word more than once.
-func (s *search) eachMatchingWord(p text.Pattern, visit func(word string)) {
+// eachMatchingWord visits the words of all TEXT fields that match a pattern. It visits a word once for each field that has it. Unless
+// maxTerms is 0, it stops after that many words of each field, as expand does.
+func (s *search) eachMatchingWord(p text.Pattern, maxTerms int64, visit func(word string)) {
 	prefix := p.Start()
 	for _, f := range s.texts {
 		s.meter.Spend(workSeek(len(p.Text)))
+		var terms int64
+		var previous string // a word may have several blocks
 		for b := range s.columns[f.Position].terms.From(max(prefix, text.FirstWord)) {
-			if !strings.HasPrefix(b.Term, prefix) {
+			if !strings.HasPrefix(b.Term, prefix) || (maxTerms > 0 && terms == maxTerms) {
 				break
 			}
-			if p.Match(b.Term, s.meter) {
+			if p.Match(b.Term, s.meter) && b.Term != previous {
 				visit(b.Term)
+				terms++
+				previous = b.Term
 			}
 		}
 	}

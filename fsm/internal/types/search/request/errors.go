@@ -28,6 +28,7 @@ const (
 	errSortMax           schema.Error = "SORTBY MAX is not supported by FT.SEARCH"
 	errLoadCount         schema.Error = "Bad arguments for LOAD: Expected number of fields or `*`"
 	errCountReducer      schema.Error = "Count accepts 0 values only"
+	errProfileCursor     schema.Error = "FT.PROFILE does not support cursor"
 	errDialect           schema.Error = "DIALECT requires a non negative integer >=1 and <= 4"
 	errParamsTwice       schema.Error = "Multiple PARAMS are not allowed. Parameters can be defined only once"
 	errParamsPairs       schema.Error = "Parameters must be specified in PARAM VALUE pairs"

@@ -199,7 +199,12 @@ func (h *hybrid) parseVectorOption(clause string, a *arguments) {
 	case v.k == 0 && a.accept("RADIUS"):
 		a.failingAs(errInvalidValue.With("RADIUS"), func() { v.radius = a.number("RADIUS") })
 	case v.k == 0 && a.accept("EPSILON"):
-		a.failingAs(errInvalidValue.With("EPSILON"), func() { v.attributes = "; $EPSILON: " + decimal(a.number("EPSILON")) })
+		var epsilon float64
+		a.failingAs(errInvalidValue.With("EPSILON"), func() { epsilon = a.number("EPSILON") })
+		if epsilon == 0 && a.settings.production() {
+			a.fail(errInvalidValue.With("EPSILON"))
+		}
+		v.attributes = "; $EPSILON: " + decimal(epsilon)
 	default:
 		name := a.next("VSIM")
 		a.failAs(errUnknownIn.With(name, clause), errHybridOption.With(name, "VSIM"))

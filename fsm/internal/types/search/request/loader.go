@@ -209,7 +209,7 @@ func (l *loader) fromDocument(c pipeline.Column) (getter, error) {
 	case c.Origin == pipeline.Loaded, c.Name != "" && !l.def.OnJSON && l.plan.Reads(pipeline.Content):
 		return l.unshadowed(c, f, l.loaded(c, f)), nil
 	case indexed && (c.Origin == pipeline.Implied || f.Sortable):
-		return func() expr.Value { return l.sortValue(f) }, nil
+		return l.implied(c, f), nil
 	case c.Origin == pipeline.Implied:
 		return nil, errNotInSchema.With(c.Path)
 	}
@@ -225,6 +225,16 @@ func (l *loader) explanation() expr.Value {
 func (l *loader) id() expr.Value {
 	l.budget.Spend(call.WorkKey)
 	return expr.Number(float64(l.index.ID(l.stored.key)))
+}
+
+// implied returns the getter of a field of the index that a stage names without LOAD. As in Redis, a field that is not SORTABLE is shown as
+// if it had been loaded.
+func (l *loader) implied(c pipeline.Column, f *schema.Field) getter {
+	get := func() expr.Value { return l.sortValue(f) }
+	if l.production && l.arrays && c.Name != "" && !f.Sortable {
+		return l.withAll(get, f.Source)
+	}
+	return get
 }
 
 // unshadowed handles a column that SORTBY adds to all fields of a hash, and that is named by an alias. If the hash has a field with the

@@ -41,7 +41,7 @@ func parseProfile(a *arguments) *profile {
 	}
 	g := parseAggregate(a)
 	if g.cursor != nil {
-		a.fail(errUnsupportedOption.With("WITHCURSOR", "FT.PROFILE"))
+		a.failAs(errProfileCursor, errUnsupportedOption.With("WITHCURSOR", "FT.PROFILE"))
 	}
 	return &profile{inner: g, retrieval: &g.retrieval, write: g.write}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
 // A result is the rows of a reply.
@@ -61,6 +62,9 @@ func (r result) writeProperties(out reply.Sink, row pipeline.Row) {
 	r.eachProperty(row, func(name string, v expr.Value) {
 		out.Text(name)
 		switch _, text, hasText := v.Shown(); {
+		case !hasText && r.expanded && v.Kind() == expr.KindNumber:
+			x, _ := v.Float()
+			writeShortest(out, x)
 		case !hasText:
 			writeValue(out, v)
 		case r.expanded:
@@ -70,6 +74,9 @@ func (r result) writeProperties(out reply.Sink, row pipeline.Row) {
 		}
 	})
 }
+
+// writeShortest writes a double with the fewest digits that identify it, as Redis 8 does.
+func writeShortest(out reply.Sink, x float64) { out.Decimal(number.AppendShortest(nil, x)) }
 
 // writeExpanded writes a JSON text as nested values. The caller has counted the work.
 func writeExpanded(out reply.Sink, text string) {
@@ -90,7 +97,7 @@ func writeNode(out reply.Sink, n document.Node) {
 	case document.Int:
 		out.Int(n.Int())
 	case document.Float:
-		out.Double(n.Float())
+		writeShortest(out, n.Float())
 	case document.String:
 		out.Bulk(n.Text())
 	case document.Array:
