@@ -68,7 +68,7 @@ func TestQueriesFollowTheLevel(t *testing.T) {
 	for command, want := range map[string][2]string{
 		"FT.AGGREGATE i * SORTBY 0":                    {"*11 :12", "*13 :12"},
 		"FT.AGGREGATE i * SORTBY 0 MAX 2":              {"*3 :12", "*3 :12"},
-		"FT.AGGREGATE i word ADDSCORES LIMIT 0 1":      {"0.0392207131533", "0.0392206764735"},
+		"FT.AGGREGATE i word ADDSCORES LIMIT 0 1":      {"0.0392207131533", "0.0392207131533"},
 		"FT.AGGREGATE i * NOCONTENT":                   {"not supported", "*1 :12"},
 		"FT.SEARCH i word WITHSCORES EXPLAINSCORE":     {"EXPLAINSCORE is not supported", "Final BM25"},
 		"FT.SEARCH i word EXPANDER DEFAULT":            {"EXPANDER is not supported", ":12"},

@@ -184,12 +184,9 @@ func (s *scoring) idf(term string) float64 {
 	}
 	withTerm := float64(s.documentsWith(term))
 	total := max(s.total, withTerm) // the statistics may be older than the term
-	switch {
-	case s.Scorer.isStandardBM25() && s.level >= call.LevelProduction: // Redis divides in single precision, which shows in the scores
-		idf = elementary.Log(float64(1 + (float32(total-withTerm)+0.5)/(float32(withTerm)+0.5)))
-	case s.Scorer.isStandardBM25():
+	if s.Scorer.isStandardBM25() {
 		idf = elementary.Log(1 + (total-withTerm+0.5)/(withTerm+0.5))
-	default:
+	} else {
 		idf = math.Logb(1 + (total+1)/withTerm)
 	}
 	s.idfs[term] = idf

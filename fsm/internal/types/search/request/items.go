@@ -16,8 +16,6 @@ const noColumn = -1
 type rowItems struct {
 	scores, explanations, ids, payloads, sortKeys, content bool
 
-	shortScores bool // scores have no more digits than they need; false below call.LevelProduction, which has no explanations either
-
 	score, explanation, id, payload, sortKey int // positions of the output columns, or noColumn
 }
 
@@ -32,7 +30,6 @@ func (items *rowItems) parse(keyword string, a *arguments) bool {
 		items.content = false
 	case "WITHSCORES":
 		items.scores = true
-		items.shortScores = a.settings.production()
 	case "EXPLAINSCORE":
 		a.requireProduction(keyword)
 		items.explanations = true
@@ -108,17 +105,14 @@ func valueAt(row pipeline.Row, column int) expr.Value {
 
 func (items *rowItems) writeScore(out reply.Sink, row pipeline.Row) {
 	score, _ := valueAt(row, items.score).Float()
-	switch {
-	case !items.shortScores:
+	if !items.explanations {
 		out.Double(score)
-	case !items.explanations:
-		writeShortest(out, score)
-	default:
-		out.Array(2)
-		writeShortest(out, score)
-		tree := valueAt(row, items.explanation).Text()
-		writeExplanation(out, strings.Split(strings.TrimSuffix(tree, "\n"), "\n"))
+		return
 	}
+	out.Array(2)
+	out.Double(score)
+	tree := valueAt(row, items.explanation).Text()
+	writeExplanation(out, strings.Split(strings.TrimSuffix(tree, "\n"), "\n"))
 }
 
 // writeExplanation writes a node of the tree that index.Explainer returns. lines are the node and its descendants.
