@@ -61,7 +61,11 @@ func (c *Conn) describe(names []value) ([]keyInfo, error) {
 	}
 	replies, err = c.pipeline(itemBytes, lengths...)
 	for i, length := range replies {
-		keys[measured[i]].length = length
+		k := &keys[measured[i]]
+		k.length = length
+		if field := types[k.kind.text].lengthField; field != "" && length.err == nil {
+			k.length = length.field(field)
+		}
 	}
 	return keys, err
 }

@@ -9,10 +9,12 @@ import (
 
 // A dataType says how to read the keys of one type.
 type dataType struct {
-	length  string // the command that returns the length; empty if there is none
-	unit    string // the unit of the length
-	columns []Column
-	read    reader
+	length      string // the command that returns the length; empty if there is none
+	lengthField string // if that command returns names and values, the name of the length
+	unit        string // the unit of the length
+	columns     []Column
+	read        reader
+	details     func(c *Conn, key string) []Table // returns further tables; may be nil
 }
 
 // A reader returns about count rows of a key's value, starting at cursor. length is the length of the whole value. next is the cursor for
@@ -22,15 +24,29 @@ type reader func(c *Conn, key, cursor string, count, length int64) (rows []Row, 
 // dataTypes returns the types, keyed by the names that TYPE returns.
 func dataTypes() map[string]dataType {
 	return map[string]dataType{
-		"string": {"STRLEN", "bytes", []Column{{"Offset", Figure}, {"Value", Data}}, readString},
-		"list":   {"LLEN", "elements", []Column{{"Index", Figure}, {"Element", Data}}, byIndex(1, "LRANGE")},
-		"zset":   {"ZCARD", "members", []Column{{"Rank", Figure}, {"Member", Data}, {"Score", Figure}}, byIndex(2, "ZRANGE", "WITHSCORES")},
-		"set":    {"SCARD", "members", []Column{{"Member", Data}}, byScan(1, "SSCAN")},
-		"hash":   {"HLEN", "fields", []Column{{"Field", Data}, {"Value", Data}}, byScan(2, "HSCAN")},
-		"stream": {"XLEN", "entries", []Column{{"ID", Word}, {"Fields and values", Data}}, readStream},
+		"string": {length: "STRLEN", unit: "bytes", columns: []Column{{"Offset", Figure}, {"Value", Data}}, read: readString},
+		"list":   {length: "LLEN", unit: "elements", columns: []Column{{"Index", Figure}, {"Element", Data}}, read: byIndex(1, "LRANGE")},
+		"set":    {length: "SCARD", unit: "members", columns: []Column{{"Member", Data}}, read: byScan(1, "SSCAN")},
+		"hash":   {length: "HLEN", unit: "fields", columns: []Column{{"Field", Data}, {"Value", Data}}, read: byScan(2, "HSCAN")},
+		"zset": {length: "ZCARD", unit: "members", columns: []Column{{"Rank", Figure}, {"Member", Data}, {"Score", Figure}},
+			read: byIndex(2, "ZRANGE", "WITHSCORES")},
+		"stream": {length: "XLEN", unit: "entries", columns: []Column{{"ID", Word}, {"Fields and values", Data}},
+			read: readStream, details: consumerGroups},
 
 		"ReJSON-RL": {columns: []Column{{"Document", Data}}, read: readDocument},
-		"MBbloom--": {"BF.CARD", "items", []Column{{"Property", Label}, {"Value", Figure}}, readFilter},
+		"MBbloom--": {length: "BF.CARD", unit: "items", columns: propertyColumns(), read: byInfo("BF.INFO")},
+		"MBbloomCF": {length: "CF.INFO", lengthField: "Number of items inserted", unit: "items", columns: propertyColumns(),
+			read: byInfo("CF.INFO")},
+		"CMSk-TYPE": {length: "CMS.INFO", lengthField: "count", unit: "occurrences", columns: propertyColumns(), read: byInfo("CMS.INFO")},
+		"TopK-TYPE": {columns: []Column{{"Item", Data}, {"Count", Figure}}, read: readTopItems, details: infoDetails("TOPK.INFO")},
+		"TDIS-TYPE": {length: "TDIGEST.INFO", lengthField: "Observations", unit: "observations",
+			columns: []Column{{"Quantile", Figure}, {"Estimate", Figure}}, read: readQuantiles, details: infoDetails("TDIGEST.INFO")},
+		"TSDB-TYPE": {length: "TS.INFO", lengthField: "totalSamples", unit: "samples",
+			columns: []Column{{"Timestamp", Figure}, {"Value", Figure}}, read: readSamples, details: seriesDetails},
+		"vectorset": {length: "VCARD", unit: "elements", columns: []Column{{"Element", Data}, {"Vector", Data}, {"Attributes", Data}},
+			read: readVectors, details: infoDetails("VINFO")},
+		"trietype0": {length: "FT.SUGLEN", unit: "suggestions", columns: []Column{{"Suggestion", Data}, {"Payload", Data}},
+			read: readSuggestions},
 	}
 }
 
@@ -68,8 +84,8 @@ func readKey(c *Conn, q Query) (Table, error) {
 		t.Next = &q
 	}
 	t.Type = k.kind.text
-	if t.Type == "stream" {
-		t.Details = consumerGroups(c, q.Key)
+	if kind.details != nil {
+		t.Details = kind.details(c, q.Key)
 	}
 	return t, err
 }
@@ -113,15 +129,6 @@ func readDocument(c *Conn, key, _ string, _, _ int64) ([]Row, string, error) {
 	return []Row{{Cells: []Cell{plain(beginning.shown())}, JSON: formatJSON(text)}}, "", nil
 }
 
-// readFilter returns the properties of a Bloom filter. It cannot list the items, because a filter does not store them.
-func readFilter(c *Conn, key, _ string, _, _ int64) (rows []Row, _ string, err error) {
-	info, err := c.do(itemBytes, "BF.INFO", key)
-	for i := 0; i < len(info.list); i += 2 {
-		rows = append(rows, Row{Cells: []Cell{plain(info.at(i).shown()), plain(cmp.Or(info.at(i+1).shown(), unknown))}})
-	}
-	return rows, "", err
-}
-
 // rowsOf divides values into rows of valuesPerRow cells. The first value of a row names the element.
 func rowsOf(values []value, valuesPerRow int) (rows []Row) {
 	for group := range slices.Chunk(values[:len(values)-len(values)%valuesPerRow], valuesPerRow) {
@@ -130,12 +137,15 @@ func rowsOf(values []value, valuesPerRow int) (rows []Row) {
 			row.Element = &group[0].text
 		}
 		for _, v := range group {
-			row.Cells = append(row.Cells, plain(value{text: cut(v.text).text, size: v.size}.shown()))
+			row.Cells = append(row.Cells, beginningOf(v))
 		}
 		rows = append(rows, row)
 	}
 	return rows
 }
+
+// beginningOf returns a cell with the beginning of a string.
+func beginningOf(v value) Cell { return plain(value{text: cut(v.text).text, size: v.size}.shown()) }
 
 // byIndex returns a reader for a command that takes a range of indexes, and replies with valuesPerRow values for each index.
 func byIndex(valuesPerRow int, verb string, options ...string) reader {
