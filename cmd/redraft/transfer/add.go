@@ -221,6 +221,11 @@ func (s *serverSource) addKeys(ctx context.Context) error {
 	if err := s.scanSource(ctx, s.counts, visit, nil); err != nil {
 		return err
 	}
+	if s.sawSeries.Load() {
+		if err := s.eachSeries(ctx, s.addRules); err != nil {
+			return err
+		}
+	}
 	return s.checkSource(ctx)
 }
 

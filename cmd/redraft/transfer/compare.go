@@ -158,6 +158,7 @@ type difference struct {
 	key, what    string
 	unsupported  bool // the key has a type that redraft does not have
 	unreplicated bool // only state that Redis does not replicate differs (see content); Import repairs it, Compare ignores it
+	onlyRules    bool // only the rules of a time series differ, which copying the key would not repair
 }
 
 func keysOf(differences []difference) (keys []string) {
@@ -198,6 +199,9 @@ func (s *sides) differences(ctx context.Context, p pair, keys []string) (found [
 	for i, key := range keys {
 		if from[i].typ == "stream" {
 			streams = append(streams, key)
+		}
+		if from[i].typ == seriesType {
+			s.sawSeries.Store(true)
 		}
 		what := compareKeyInfo(from[i], to[i], p.from.hasExpireTime, time.Now().UnixMilli())
 		switch {
@@ -282,6 +286,10 @@ func (p pair) compareContents(ctx context.Context, keys []string, types map[stri
 			found = append(found, difference{key: key, what: "the deadlines of fields differ"})
 		case a.groups != b.groups || !a.consumers.includes(b.consumers):
 			found = append(found, difference{key: key, what: "the consumer groups differ"})
+		case a.estimates != b.estimates && !p.live:
+			found = append(found, difference{key: key, what: "the estimates differ"})
+		case a.rules != b.rules:
+			found = append(found, difference{key: key, what: "the compaction rules differ", onlyRules: true})
 		case a.deliveries != b.deliveries || len(a.consumers) != len(b.consumers):
 			found = append(found, difference{key: key, unreplicated: true})
 		}

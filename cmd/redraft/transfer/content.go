@@ -7,12 +7,10 @@ import (
 	"math"
 	"slices"
 	"strconv"
-
-	"github.com/redraftdb/redraft/cmd/redraft/internal/rdbkeys"
 )
 
 // Values are read with the commands that applications use, and not with DUMP. So the encoding does not matter, and a comparison also finds
-// a payload that RESTORE has misread. Only values of module types are read with DUMP.
+// a payload that RESTORE has misread. Only values of some module types are read with DUMP (modules.go).
 
 // pageElements is the number of elements that one command reads, so that no server is blocked for long.
 const pageElements = 512
@@ -23,6 +21,11 @@ type content struct {
 	value          uint64
 	fieldDeadlines uint64
 	groups         uint64 // the consumer groups of a stream
+	rules          uint64 // the compaction rules of a time series
+
+	// estimates is the part of a sketch that depends on random numbers, or on when the sketch was read. A replica's estimates differ from
+	// those of its master, so CompareLive ignores them.
+	estimates uint64
 
 	// A server does not tell its replicas that a consumer has read its pending entries again, or that a consumer was created by a read that
 	// found nothing. So delivery counts and consumer names have separate digests, and Compare can tolerate such differences.
@@ -46,10 +49,7 @@ func contentReader(typ string) func(r *reader) content {
 	case "stream":
 		return readStream
 	}
-	if rdbkeys.HasModuleType(typ) {
-		return readModule
-	}
-	return nil
+	return moduleReader(typ)
 }
 
 // digestOf returns the digest of a sequence of strings.
@@ -96,13 +96,6 @@ func readString(r *reader) content {
 		return content{read: true, value: digestOf(text[:8], text[16:])}
 	}
 	return content{read: true, value: digestOf(text)}
-}
-
-// readModule reads a value of any module type. Servers compress payloads and print numbers differently, so it re-encodes the payload in a
-// canonical form first.
-func readModule(r *reader) content {
-	payload := r.ask("DUMP", r.key)
-	return content{read: payload != nil, value: digestOf(string(rdbkeys.Canonical([]byte(asText(payload)))))}
 }
 
 func readList(r *reader) content {

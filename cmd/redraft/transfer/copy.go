@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"context"
+	"slices"
 	"strings"
 )
 
@@ -35,6 +36,9 @@ func (s *sides) dumpKeys(ctx context.Context, p pair, keys []string, handleBatch
 		if err != nil {
 			return err
 		}
+		if mayHaveSeries(dumps) {
+			s.sawSeries.Store(true)
+		}
 		return handleBatch(ctx, batch{p, keys, dumps})
 	})
 }
@@ -60,6 +64,7 @@ func (im *importer) repairKeys(ctx context.Context, p pair, keys []string) error
 	for _, key := range streams {
 		im.noteStream(p, key)
 	}
+	found = slices.DeleteFunc(found, func(d difference) bool { return d.onlyRules })
 	return im.copyKeys(ctx, p, keysOf(found))
 }
 

@@ -80,11 +80,11 @@ type watcher struct {
 	changed keySet
 	streams keySet // all streams that were seen; see importer.noteStream
 
-	switched      bool   // the CONFIG SET that enables events was sent, and not rejected
-	original, own string // eventsParameter before and after the CONFIG SET; own is empty if unknown
-	trusted       bool   // the parameter cannot be read, and the user says that events are on
-	fingerprint   string // the result of readFingerprint at the last call of missed
-	filterWrites  string // the result of readFilterWrites at the start
+	switched      bool              // the CONFIG SET that enables events was sent, and not rejected
+	original, own string            // eventsParameter before and after the CONFIG SET; own is empty if unknown
+	trusted       bool              // the parameter cannot be read, and the user says that events are on
+	fingerprint   string            // the result of readFingerprint at the last call of missed
+	writeCounters map[string]string // the result of readWriteCounters at the start
 
 	subscription *redis.PubSub
 	heard        atomic.Bool   // an event has arrived
@@ -131,7 +131,7 @@ func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error
 	if err != nil {
 		return err
 	}
-	w.filterWrites, err = w.readFilterWrites(ctx)
+	w.writeCounters, err = w.readWriteCounters(ctx)
 	if err != nil {
 		return err
 	}

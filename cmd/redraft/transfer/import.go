@@ -260,13 +260,13 @@ func (im *importer) checkWatchers(ctx context.Context) error {
 	return nil
 }
 
-// lastPass is like catchUp, but also copies what changes without events: the consumer groups of streams, Bloom filters, libraries and
-// indexes.
+// lastPass is like catchUp, but also copies what changes without events: the consumer groups of streams, most module types,
+// compaction rules, libraries and indexes.
 func (im *importer) lastPass(ctx context.Context) (Summary, error) {
 	began := time.Now()
 	im.progress.say("last pass")
 	for m, w := range im.watchers {
-		err := w.addFilters(ctx)
+		err := w.addSilentKeys(ctx)
 		if err != nil { // for example, SCAN has no TYPE option before Redis 6.0
 			im.mustCompare = true
 		}
@@ -285,6 +285,9 @@ func (im *importer) lastPass(ctx context.Context) (Summary, error) {
 		}
 	}
 	if err := im.catchUp(ctx, im.copyChangedIfMany); err != nil {
+		return Summary{}, err
+	}
+	if err := im.copyRules(ctx); err != nil {
 		return Summary{}, err
 	}
 	libraries, err := im.copyLibraries(ctx)

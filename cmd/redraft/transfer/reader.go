@@ -70,7 +70,14 @@ func (r *reader) askWithDeadline(args ...any) (value any, deadline int64) {
 
 // changed reports whether the reader has failed because the key was deleted or replaced between two commands.
 func (r *reader) changed() bool {
-	return hasCode(r.failed, "WRONGTYPE", "NOGROUP") || strings.Contains(replyText(r.failed), "no such key")
+	isWrongType := strings.HasPrefix(strings.TrimPrefix(replyText(r.failed), "ERR "), "WRONGTYPE") // time series commands add ERR
+	return isWrongType || hasCode(r.failed, "NOGROUP") || isMissingKey(r.failed)
+}
+
+// isMissingKey reports whether a command has failed because its key does not exist.
+func isMissingKey(err error) bool {
+	text := replyText(err)
+	return strings.Contains(text, "no such key") || strings.Contains(text, "key does not exist")
 }
 
 // readEach calls read for each key, and returns the results. If a command fails because its key was deleted or replaced meanwhile, that

@@ -86,6 +86,7 @@ type server struct {
 	clusterID      string // empty unless it is a redraft node
 	hasExpireTime  bool   // it has PEXPIRETIME
 	fieldDeadlines bool   // it has HPEXPIRETIME
+	hasVectorRange bool   // it has VRANGE
 	functions      bool   // its version has functions, even if it hides FUNCTION
 
 	mu      sync.Mutex
@@ -118,7 +119,7 @@ func connect(ctx context.Context, dialer client.Dialer, e Endpoint, secure *tls.
 	info, err := s.info(ctx, "default")
 	var probes []result
 	if err == nil {
-		probes, err = s.database(0).pipeline(ctx, []command{{"PEXPIRETIME", "k"}, {"HPEXPIRETIME", "k", "FIELDS", 1, "f"}})
+		probes, err = s.database(0).pipeline(ctx, []command{{"PEXPIRETIME", "k"}, {"HPEXPIRETIME", "k", "FIELDS", 1, "f"}, {"VRANGE", "k", "-", "+", 1}})
 	}
 	s.close() // these connections were opened before prepare knew the kind of server
 	if err != nil {
@@ -129,6 +130,7 @@ func connect(ctx context.Context, dialer client.Dialer, e Endpoint, secure *tls.
 	s.clusterID = info["raft_cluster_id"]
 	s.hasExpireTime = !isUnknown(probes[0].err)
 	s.fieldDeadlines = !isUnknown(probes[1].err)
+	s.hasVectorRange = !isUnknown(probes[2].err)
 	major, _, _ := strings.Cut(info["redis_version"], ".")
 	s.functions = asInt(major) >= 7
 	return s, nil

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/redis/go-redis/v9/logging"
 
@@ -49,7 +50,8 @@ type sides struct {
 	target    *server
 	selection Selection
 	progress  *progress
-	large     sync.Mutex // held while working on a value larger than batchBytes, so that only one such value is in memory
+	large     sync.Mutex  // held while working on a value larger than batchBytes, so that only one such value is in memory
+	sawSeries atomic.Bool // a time series was read at the source, so there may be compaction rules
 }
 
 // open connects to both sides. The caller calls close, unless there is an error.
@@ -219,7 +221,7 @@ type pair struct {
 	// empty is set if the master had no keys in the database when they were last counted. No commands are then sent to the master, because
 	// it may not have a database with that number.
 	empty bool
-	// live is set if the master is in use. Hash fields that are about to expire are then not compared.
+	// live is set if the master is in use. Hash fields that are about to expire, and the estimates of sketches, are then not compared.
 	live bool
 }
 

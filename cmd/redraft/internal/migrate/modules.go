@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/rdbkeys"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/resp/client"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
@@ -55,8 +57,7 @@ func (c *checker) checkModules(ctx context.Context) error {
 
 // warnAboutModules names the modules and the module data that will be missing on one side.
 func (c *checker) warnAboutModules(ctx context.Context, modules []string) {
-	builtIn := []string{"ReJSON", "json", "bf", "search"}
-	missing := slices.DeleteFunc(modules, func(name string) bool { return slices.Contains(builtIn, name) })
+	missing := slices.DeleteFunc(modules, isBuiltIn)
 	if len(missing) > 0 {
 		slices.Sort(missing)
 		c.warn("redraft lacks these modules, so check that no application uses their commands: %s", strings.Join(missing, ", "))
@@ -65,6 +66,12 @@ func (c *checker) warnAboutModules(ctx context.Context, modules []string) {
 	if names := texts(indexes); len(names) > 0 {
 		c.warn("the old server loses its search indexes at the cut-over; to go back, create them there again: %s", strings.Join(names, ", "))
 	}
+}
+
+// isBuiltIn reports whether redraft has the commands of a module.
+func isBuiltIn(module string) bool {
+	const valkeyJSON = "json"
+	return module == valkeyJSON || slices.ContainsFunc(fsm.Commands(), func(s *command.Spec) bool { return s.InModule() && s.Module == module })
 }
 
 // countUnsupportedKeys scans the old server, and counts the keys of each type that redraft does not have.

@@ -140,9 +140,11 @@ func TestMigrateWithModules(t *testing.T) {
 	harness.Loopback(t, func(t *harness.T) {
 		old, node := t.StartReference(redistest.Redis86), startTarget(t)
 		old.MustAll("SET greeting hello", "SELECT 2", "VADD vectors VALUES 2 1 2 element", "ACL SETUSER searcher on nopass +vsim")
-		expectUnchanged(t, old, node, 1, migrateLine(old, node, "--yes"), "cannot store 1 key of type vectorset", "lacks these modules")
-		t.ExpectRun(0, migrateLine(old, node, "--yes --skip-unsupported"), "the old server will lose 1 key", "The cluster has taken over")
+		t.ExpectRun(0, migrateLine(old, node, "--yes"), "redraft has the types of all keys", "The cluster has taken over")
 		expectTakenOver(t, old, node)
+		say := node.Talk()
+		say("SELECT 2", "OK")
+		say("VSIM vectors VALUES 2 1 2", "[element]")
 	})
 }
 
