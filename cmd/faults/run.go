@@ -104,7 +104,8 @@ func (r *Run) workloads() (list []workload.Workload) {
 		}
 		list = append(list, feed)
 	}
-	list = append(list, &r.tokens, &r.searches, &r.registers, new(workload.Pipelines), new(workload.Queue), new(workload.PubSub))
+	list = append(list, &r.tokens, &r.searches, &r.registers, new(workload.Pipelines), new(workload.Queue), new(workload.PubSub),
+		new(workload.Types))
 	if r.Kind.small() {
 		list = append(list, &workload.Filler{Clients: 4, Bytes: 4096, Pause: time.Microsecond, Feed: feed, Keys: r.ballast})
 	}

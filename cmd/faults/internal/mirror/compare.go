@@ -52,10 +52,13 @@ func (m *Mirror) compareJournals(cluster, journals database) error {
 	replayed.shift = century
 	var deletions [][]string
 	for _, key := range keys {
-		if err := replay(journals, replayed, key); err != nil {
+		deletions = append(deletions, []string{"DEL", key})
+		if m.Sources[key] != "" {
+			continue
+		}
+		if err := m.replay(journals, replayed, key); err != nil {
 			return fmt.Errorf("the journal of %q: %w", key, err)
 		}
-		deletions = append(deletions, []string{"DEL", key})
 	}
 	if err := compareKeys(cluster, replayed, keys, digestOf, deadlineOf, fieldDeadlinesOf); err != nil {
 		return err
@@ -66,12 +69,17 @@ func (m *Mirror) compareJournals(cluster, journals database) error {
 	return errors.Join(errKeys, errReplayed, errJournals)
 }
 
-func replay(journals, into database, key string) error {
+func (m *Mirror) replay(journals, into database, key string) error {
 	answers, err := journals.ask([]string{"LRANGE", key, "0", "-1"})
 	if err != nil {
 		return err
 	}
 	commands := [][]string{{"DEL", key}} // so that the transaction can be retried
+	for destination, source := range m.Sources {
+		if source == key {
+			commands = append(commands, []string{"DEL", destination})
+		}
+	}
 	for _, text := range texts(answers[0]) {
 		words, err := decodeCommand(text)
 		if err != nil {

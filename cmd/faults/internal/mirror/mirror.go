@@ -7,7 +7,7 @@
 // The consumer alters the commands in two ways:
 //
 //   - It moves expiry times a century ahead. Otherwise the server would expire keys by its own clock, before a late PERSIST arrives.
-//   - Redis 7.0 has no JSON, no Bloom filters and no field TTLs. For a key that needs these, the consumer appends the commands to
+//   - Redis 7.0 has no module types and no field TTLs. For a key that needs these, the consumer appends the commands to
 //     a list, the key's journal. [Mirror.Compare] replays the journals in an empty database of the cluster.
 package mirror
 
@@ -43,11 +43,12 @@ type Mirror struct {
 	Nodes     []string   // addresses; the first one must not redirect
 	Dial      node.Dialer
 	Rand      *rand.Rand
-	Start     string           // Now or Copy
-	Journaled []string         // prefixes of the keys that get a journal; they are in database 0, which must not be flushed or swapped
-	Transient func(error) bool // reports whether a request to a node may be retried after an error
-	MaxLag    int64            // in bytes; see Admit
-	Pace      int              // multiplies the pauses of the consumer; 0 means 1
+	Start     string            // Now or Copy
+	Journaled []string          // prefixes of the keys that get a journal; they are in database 0, which must not be flushed or swapped
+	Sources   map[string]string // by destination, the source of each compaction rule; the two keys share the source's journal
+	Transient func(error) bool  // reports whether a request to a node may be retried after an error
+	MaxLag    int64             // in bytes; see Admit
+	Pace      int               // multiplies the pauses of the consumer; 0 means 1
 
 	Changes  int // changes that the server has applied
 	Restarts int // restarts of the consumer

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -84,7 +85,7 @@ func (m *Mirror) commandsFor(p page) (all [][]string) {
 	for _, c := range p.changes {
 		for _, words := range c.commands {
 			if c.db == 0 && m.hasJournal(c.key) {
-				add(ownDB, "RPUSH", c.key, encodeCommand(words))
+				add(ownDB, "RPUSH", cmp.Or(m.Sources[c.key], c.key), encodeCommand(words))
 			} else {
 				add(c.db, words...)
 			}

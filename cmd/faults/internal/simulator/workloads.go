@@ -38,6 +38,7 @@ func workloads() []workloadKind {
 		{"appends", 70, spansGroups, (*world).newAppends},
 		{"bank", 50, spansGroups, (*world).newBank},
 		{"pops", 35, spansGroups, plain(new(workload.Pops))},
+		{"types", 50, func(p *Plan) bool { return p.Level >= fsm.LevelProduction }, plain(new(workload.Types))},
 		{"lasting", 100, func(p *Plan) bool { return p.Clocks == minorityClocks }, (*world).newLasting},
 		{"moves", 100, func(p *Plan) bool { return p.Sharded }, (*world).newMoves},
 	}

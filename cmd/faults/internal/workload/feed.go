@@ -35,7 +35,7 @@ func (f *Feed) Prepare(l *Load) error {
 	rnd := l.newRand(-1)
 	nodes := l.cluster.Nodes
 	f.mirror = &mirror.Mirror{Target: f.Target, Dial: nodes[0].Dialer, Rand: rnd, Start: mirror.Now, Pace: l.Pace,
-		Journaled: []string{history.JSONDocuments + ":", newerPrefix}, Transient: transient, MaxLag: f.KeepBytes / 2}
+		Journaled: []string{history.JSONDocuments + ":", newerPrefix}, Sources: ruleSources(), Transient: transient, MaxLag: f.KeepBytes / 2}
 	for _, n := range nodes {
 		f.mirror.Nodes = append(f.mirror.Nodes, n.Addr)
 	}

@@ -74,6 +74,7 @@ const (
 	onceLevel       = 11 // tokens and the change feed
 	sameTokensLevel = 12 // all copies remove a token at the same entry
 	crossGroupLevel = 12 // transactions across groups
+	typesLevel      = 12 // the module types other than JSON and Bloom filters
 )
 
 // needsLevel returns errLevel if the cluster started below a feature level.

@@ -58,6 +58,28 @@ for i, name in ipairs{'string', 'number', 'list', 'hash', 'set', 'integers', 'zs
 	if (i + n) % 2 == 0 then redis.call('EXPIRE', p..name, 30 * 86400 + i) end
 end`
 
+// staticTypesScript is like staticScript, for the types of typesLevel. The time series has a rule whose last bucket is still open.
+const staticTypesScript = `
+local p, n = KEYS[1], tonumber(ARGV[1])
+redis.call('DEL', p..'cuckoo', p..'cms', p..'topk', p..'tdigest', p..'series', p..'averages', p..'vectors', p..'suggestions')
+redis.call('CF.RESERVE', p..'cuckoo', 100 * n)
+redis.call('CMS.INITBYDIM', p..'cms', 10 * n, 3)
+redis.call('TOPK.RESERVE', p..'topk', 3, 5 * n, 3, 0.9)
+redis.call('TDIGEST.CREATE', p..'tdigest', 'COMPRESSION', n)
+redis.call('TS.CREATE', p..'series', 'CHUNK_SIZE', 128, 'LABELS', 'static', p)
+redis.call('TS.CREATE', p..'averages')
+redis.call('TS.CREATERULE', p..'series', p..'averages', 'AGGREGATION', 'avg', 4)
+for i = 1, n do
+	redis.call('CF.ADD', p..'cuckoo', i)
+	redis.call('CMS.INCRBY', p..'cms', i, i)
+	redis.call('TOPK.ADD', p..'topk', i % 7)
+	redis.call('TDIGEST.ADD', p..'tdigest', i / 3)
+	redis.call('TS.ADD', p..'series', i, i / 3)
+	redis.call('FT.SUGADD', p..'suggestions', p..i, i)
+	if i <= 200 then redis.call('VADD', p..'vectors', 'VALUES', 2, i, i % 7, i, 'EF', 10) end
+end
+redis.call('EXPIRE', p..'series', 30 * 86400)`
+
 // Prepare implements Workload. It stores the static keys, and records the digests of their slots while group 0 still owns all slots. Then
 // it shards the cluster, unless that is to happen amid the faults.
 func (m *Moves) Prepare(l *Load) error {
@@ -67,8 +89,14 @@ func (m *Moves) Prepare(l *Load) error {
 		if n%16 == 0 && m.LargeSlots {
 			elements = 1000 + n/16
 		}
-		if _, err := c.Ask("EVAL", staticScript, "1", "{"+testbed.StaticTag(n)+"}:", strconv.Itoa(elements)); err != nil {
-			return err
+		scripts := []string{staticScript}
+		if n%4 == 0 && l.level >= typesLevel {
+			scripts = append(scripts, staticTypesScript)
+		}
+		for _, script := range scripts {
+			if _, err := c.Ask("EVAL", script, "1", "{"+testbed.StaticTag(n)+"}:", strconv.Itoa(elements)); err != nil {
+				return err
+			}
 		}
 	}
 	err := testbed.Await("the digests of the slots", func() error {

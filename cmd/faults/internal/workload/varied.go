@@ -19,7 +19,8 @@ redis.call('RPUSH', KEYS[2], redis.call('SPOP', KEYS[1]), math.random(1000))
 return redis.call('APPEND', KEYS[3], redis.call('TIME')[2])`
 
 // variedWrites returns patterns of writes. Commands that are separated by semicolons form a transaction. A word with @ is a key, and one
-// with % is a key with newerPrefix. $id is a unique string, $n a small number, $ttl a short TTL, and $script is variedScript.
+// with % is a key with newerPrefix. $id is a unique string, $n a small number, $ttl a short TTL, $script is variedScript,
+// and $ensure is ensureScript.
 func variedWrites() []string {
 	return []string{
 		"APPEND @s $id", "SETRANGE @s $n $id", "INCRBYFLOAT @float 0.1", "BITFIELD @bits INCRBY u8 $n 3", "BITOP XOR @xor @xor @s",
@@ -45,12 +46,34 @@ func newerWrites() []string {
 	}
 }
 
+// typeWrites is like newerWrites, for the types of typesLevel. The values are so small that items collide.
+func typeWrites() []string {
+	return []string{
+		"CF.INSERT %cuckoo CAPACITY 8 ITEMS $id $n", "CF.ADDNX %cuckoo $n; CF.DEL %cuckoo $n", "COPY %cuckoo %copy REPLACE",
+		"EVAL $ensure 1 %cms CMS.INITBYDIM 8 2; CMS.INCRBY %cms $id 1 $n 2",
+		"EVAL $ensure 1 %cms CMS.INITBYDIM 8 2; EVAL $ensure 1 %cmssum CMS.INITBYDIM 8 2; CMS.MERGE %cmssum 2 %cmssum %cms",
+		"EVAL $ensure 1 %topk TOPK.RESERVE 2 2 2 0.9; TOPK.ADD %topk $id $n $n; TOPK.INCRBY %topk $n 7",
+		"EVAL $ensure 1 %tdigest TDIGEST.CREATE COMPRESSION 2; TDIGEST.ADD %tdigest $n $n 0.1; TDIGEST.QUANTILE %tdigest 0.5",
+		"EVAL $ensure 1 %tdigest TDIGEST.CREATE COMPRESSION 2; TDIGEST.MERGE %tdigestsum 1 %tdigest",
+		"TS.ADD %series * $n RETENTION 500 CHUNK_SIZE 48 ON_DUPLICATE MAX", "TS.MADD %series $n $n", "TS.INCRBY %counter 0.1 TIMESTAMP 5",
+		"TS.ADD %short $n $n ON_DUPLICATE SUM; TS.DEL %short $n $n; TS.ALTER %short LABELS l $n",
+		"VADD %vectors VALUES 2 $n 1 $n", "VADD %reduced REDUCE 2 VALUES 3 $n $n 1 $id", "VREM %vectors $n", "VSETATTR %vectors $n {}",
+		"FT.SUGADD %suggestions $n 0.5 INCR PAYLOAD $id", "FT.SUGDEL %suggestions $n",
+	}
+}
+
+// ensureScript runs a command that creates KEYS[1], unless the key exists.
+const ensureScript = `if redis.call('EXISTS', KEYS[1]) == 0 then redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2)) end`
+
 // writeVaried sends varied writes until the load stops, some of them to databases 1 and 2. If flushes is set, it also flushes and swaps
 // these two databases. It returns early if a write gets an error that the faults cannot explain.
 func (c *worker) writeVaried(flushes bool) error {
 	for ; c.runs(); c.seq++ {
 		db := 0
 		patterns := append(variedWrites(), newerWrites()...)
+		if c.load.level >= typesLevel {
+			patterns = append(patterns, typeWrites()...)
+		}
 		if c.rnd.IntN(5) == 0 {
 			db = 1 + c.rnd.IntN(2)
 			patterns = variedWrites()
@@ -94,6 +117,8 @@ func (c *worker) expand(pattern, stem string) (commands [][]string) {
 				words[i] = c.ttl()
 			case word == "$script":
 				words[i] = variedScript
+			case word == "$ensure":
+				words[i] = ensureScript
 			}
 		}
 		commands = append(commands, words)
