@@ -14,9 +14,12 @@ import (
 func (w *world) key(group string) string {
 	switch {
 	case group == "generic" || group == "server" || w.oneIn(50):
-		group = w.oneOf("string", "hash", "list", "set", "sorted-set", "stream", "json", "bloom", "queue")
+		group = w.oneOf("string", "hash", "list", "set", "sorted-set", "stream", "json", "bloom", "queue",
+			"cuckoo", "cms", "topk", "tdigest", "timeseries", "vectorset", "suggestions")
 	case group == "bitmap":
 		group = "string"
+	case group == "search": // the only search commands with a key
+		group = "suggestions"
 	}
 	tag := w.tag
 	if w.oneIn(100) {
@@ -95,7 +98,7 @@ func (w *world) streamArgument(a *usage.Argument) string {
 	return ""
 }
 
-// moduleArgument is like plainArgument, but for the commands on JSON documents, Bloom filters and search indexes.
+// moduleArgument is like plainArgument, but for the commands of modules.
 func (w *world) moduleArgument(spec *command.Spec, a *usage.Argument) string {
 	switch a.Name {
 	case "path":

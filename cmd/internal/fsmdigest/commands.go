@@ -42,33 +42,49 @@ func (c invocation) item() []byte { return logitem.Append(nil, 0, c.args) }
 // included automatically. The others come from templates.
 type generator struct {
 	node          *node
-	reads, writes []*command.Spec
+	level         uint64
+	reads, writes []*command.Spec // the commands that exist at that level
 }
 
-func newGenerator(n *node) *generator {
+func newGenerator(n *node) *generator { return &generator{node: n} }
+
+// update lists the commands again if the feature level has changed. Later commands are left out, so that a version of fsm that adds
+// commands makes the same choices at the earlier levels.
+func (g *generator) update() {
+	m := g.node.machine
+	level, _ := m.FeatureLevels()
+	if g.reads != nil && level == g.level {
+		return
+	}
+	*g = generator{node: g.node, level: level}
+
 	// Sorting keeps the run independent of the order in which fsm declares its commands.
-	specs := slices.SortedFunc(slices.Values(n.table.Public()), func(a, b *command.Spec) int {
+	specs := slices.SortedFunc(slices.Values(g.node.table.Public()), func(a, b *command.Spec) int {
 		return cmp.Compare(a.FullName(), b.FullName())
 	})
-	g := &generator{node: n}
 	for _, spec := range specs {
 		hasOwnActivity := spec.Script != 0 || spec.Is(command.WholeDatabase) || spec.Is(command.AllGroups)
 		switch {
-		case spec.Container() || hasOwnActivity:
+		case spec.Container() || hasOwnActivity || !m.Introduced(spec):
 		case spec.IsRead():
 			g.reads = append(g.reads, spec)
 		case spec.IsLogged():
 			g.writes = append(g.writes, spec)
 		}
 	}
-	return g
 }
 
 // read returns a command that only reads.
-func (g *generator) read() invocation { return g.choose(g.reads, readTemplates(), 6) }
+func (g *generator) read() invocation {
+	g.update()
+	return g.choose(g.reads, readTemplates(), 6)
+}
 
 // write returns a command that goes through the log.
-func (g *generator) write() invocation { return g.choose(g.writes, writeTemplates(), 3) }
+func (g *generator) write() invocation {
+	g.update()
+	return g.choose(g.writes, writeTemplates(), 3)
+}
 
 // readOrWrite returns a write, or less often a read.
 func (g *generator) readOrWrite() invocation {
@@ -98,5 +114,5 @@ func (g *generator) choose(specs []*command.Spec, templates []string, templateOn
 // allows reports whether the command exists at the current feature level, and takes that number of arguments.
 func (g *generator) allows(c invocation) bool {
 	m := g.node.machine
-	return m.Introduced(c.spec) && m.Accepts(c.spec, len(c.args))
+	return c.spec != nil && m.Introduced(c.spec) && m.Accepts(c.spec, len(c.args))
 }

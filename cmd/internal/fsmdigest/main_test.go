@@ -1,10 +1,13 @@
 package main
 
 import (
+	"bytes"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
 )
 
 // output returns what the program prints for a short run at the newest level.
@@ -27,6 +30,23 @@ func totals(t *testing.T, output string) []string {
 		t.Fatalf("the output does not end with a digest for each topic:\n%s", output)
 	}
 	return words
+}
+
+// TestTemplatesAreCommands finds mistakes in the templates. A run would skip such a template, as if its command came in a later version.
+func TestTemplatesAreCommands(t *testing.T) {
+	table, err := newCommandTable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, template := range slices.Concat(writeTemplates(), readTemplates(), slices.Concat(largeScenarios()...)) {
+		args := bytes.Fields([]byte(template))
+		for name := range bytes.SplitSeq(args[0], []byte("|")) {
+			args[0] = name
+			if _, found := table.Lookup(args); found != command.Found {
+				t.Errorf("%s: there is no such command, or it takes other arguments", template)
+			}
+		}
+	}
 }
 
 func TestDigests(t *testing.T) {

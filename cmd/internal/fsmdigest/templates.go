@@ -30,6 +30,15 @@ func writeTemplates() []string {
 		"XREADGROUP GROUP g0 c0 COUNT 2 STREAMS <stream> >",
 		"JSON.SET <json> $ <document>",
 		"BF.MADD <bloom> <n> <n>",
+		"CF.INSERT <cuckoo> CAPACITY 16 ITEMS <n> <n>",
+		"CMS.INITBYDIM <cms> 8 2",
+		"TOPK.RESERVE <topk> 3 4 2 0.9",
+		"TDIGEST.CREATE <tdigest> COMPRESSION 5",
+		"TDIGEST.ADD <tdigest> <n> <n> 0.1",
+		"TS.ADD <timeseries> *|<n>|<ms> <n> CHUNK_SIZE 48 DUPLICATE_POLICY SUM|LAST LABELS kind red|blue",
+		"TS.CREATERULE <timeseries> <timeseries> AGGREGATION avg|twa|std.s|max 10|1000",
+		"VADD <vectorset> VALUES 2 <n> 1.5 <n>",
+		"FT.SUGADD <suggestions> <text> 1.5 INCR",
 		"SORT <list> ALPHA LIMIT 0 20 BY nosort|{a}string:* GET #|{b}hash:*->field:0 STORE <list>",
 		"MOVE <generic> 0|1|2",
 		"COPY <generic> <generic> DB 0|1|2 REPLACE",
@@ -45,6 +54,10 @@ func readTemplates() []string {
 		"FT.SEARCH vectors *=>[KNN~3~@v~$v] DIALECT 2 PARAMS 2 v <vector>",
 		"FT.AGGREGATE <index> * LOAD *",
 		"FT.INFO <index>",
+		"TS.RANGE <timeseries> - + LATEST AGGREGATION avg|twa|var.p 100",
+		"TS.MRANGE - + FILTER kind=(red,blue) GROUPBY kind REDUCE sum|std.p",
+		"VSIM <vectorset> VALUES 2 <n> 1 WITHSCORES",
+		"FT.SUGGET <suggestions> tw|tvo FUZZY WITHSCORES",
 		"SORT_RO <list> ALPHA BY {a}string:* GET {b}hash:*->field:0",
 		"SCAN 0 COUNT 20",
 		"DUMP <generic>",
@@ -53,12 +66,13 @@ func readTemplates() []string {
 	}
 }
 
-// expand returns the command that a template describes.
+// expand returns the command that a template describes. Its spec is nil if the program was built against a version of fsm that lacks the
+// command.
 func (w *world) expand(template string) invocation {
 	args := w.words(template)
 	spec, found := w.table.Lookup(args)
 	if found != command.Found {
-		panic("unknown command in the template " + template)
+		spec = nil
 	}
 	return invocation{spec, args}
 }
