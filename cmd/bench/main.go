@@ -6,7 +6,7 @@
 //	bench [flags] restart|failover|join|idle SYSTEM
 //	bench [flags] json|json-memory|vectors|indexing|index-recovery SYSTEM
 //	bench [flags] changes|changes-waiting|once|other-indexes SYSTEM WORKLOAD…
-//	bench [flags] changes-delay SYSTEM
+//	bench [flags] changes-delay|type-rates|type-growth SYSTEM
 //
 // The servers listen on loopback and store their data in a temporary directory. Because the load and the servers share the CPUs, only
 // ratios within the same run are meaningful, and only if nothing else runs on the machine. docs/reference/performance.md has results.
@@ -31,7 +31,7 @@ bench [flags] memory|node-memory|files|latency|sizes|ranking SYSTEM,SYSTEM[,…]
 bench [flags] restart|failover|join|idle SYSTEM
 bench [flags] json|json-memory|vectors|indexing|index-recovery SYSTEM
 bench [flags] changes|changes-waiting|once|other-indexes SYSTEM WORKLOAD…
-bench [flags] changes-delay SYSTEM
+bench [flags] changes-delay|type-rates|type-growth SYSTEM
 
 flags:
 `
@@ -76,8 +76,8 @@ func run(args []string) error {
 	flags.IntVar(&o.threads, "threads", 1, "threads that send the load of throughput")
 	flags.IntVar(&o.touch, "touch", 0, "`MB` of memory that index-recovery uses and frees just before it starts a node")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
-	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values, or documents;\n"+
-		"0: 100000 for throughput, changes, tokens and documents, 300000 for ranking and index-recovery, 10000000 for sizes, 1000000 otherwise")
+	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values, or documents or items;\n"+
+		"0: 100000 for throughput, changes, tokens, documents and items, 300000 for ranking and index-recovery, 10000000 for sizes, 1000000 otherwise")
 	flags.IntVar(&o.dim, "dim", 768, "floats in a vector, for vectors and indexing")
 	flags.DurationVar(&o.rtt, "rtt", 0, "time that a proxy adds to each round trip between two nodes; clients are not delayed")
 	flags.Usage = func() {
@@ -123,7 +123,7 @@ func run(args []string) error {
 func defaultKeys(what string) int {
 	switch what {
 	case "throughput", "across", "json", "json-memory", "vectors", "indexing", "changes", "changes-delay", "changes-waiting", "once",
-		"other-indexes":
+		"other-indexes", "type-rates", "type-growth":
 		return 100_000
 	case "ranking", "index-recovery":
 		return 300_000
@@ -162,6 +162,10 @@ func dispatch(o *options, what string, systems, workloads []string) error {
 		return jsonPaths(o, systems[0])
 	case "json-memory":
 		return jsonMemory(o, systems[0])
+	case "type-rates":
+		return typeRates(o, systems[0])
+	case "type-growth":
+		return typeGrowth(o, systems[0])
 	case "vectors":
 		return vectors(o, systems[0])
 	case "indexing":
