@@ -65,7 +65,7 @@ func (n Notation) needsHigherLevel(word string) bool {
 		return !slices.Contains(n.Table.CategoryWords(n.Level), category)
 	}
 	spec := n.commandOf(word[1:])
-	return spec != nil && spec.Level > max(n.Level, acceptedLevel)
+	return spec != nil && spec.Level > max(n.Level, acceptedLevel) && command.Absent(spec.FullName()) == nil
 }
 
 // commandOf returns the command that a rule with the given name applies to, or nil.

@@ -12,7 +12,7 @@ func Absent(name string) *Spec {
 		s.Categories = CatConnection | CatFast
 	case "failover", "cluster|syncslots":
 		s.Categories = CatAdmin | CatDangerous
-	case "vadd", "vrem", "vsetattr":
+	case "vadd", "vrem", "vsetattr": // released versions lack vector sets, but accept rules about them
 		s.Categories = CatWrite
 	case "vcard", "vdim", "vemb", "vgetattr", "vinfo", "vismember", "vlinks", "vrandmember", "vrange", "vsim":
 		s.Categories = CatRead

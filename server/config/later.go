@@ -61,7 +61,9 @@ func laterDataConstants() []*parameter.Spec {
 		constant("hash-seed", parameter.String, "", "the cluster chooses one seed for all nodes"),
 		constant("key-memory-histograms", parameter.Bool, "no", "there are no histograms of the memory of keys"),
 		constant("locale-collate", parameter.String, "C", "strings are compared byte by byte"),
-		constant("vset-force-single-threaded-execution", parameter.Bool, "no", "commands on vector sets have no threads of their own"),
+		{Name: "vset-force-single-threaded-execution", Kind: parameter.Bool, Default: "no",
+			Reason: "commands on vector sets have no threads of their own",
+			Help:   "whether VADD CAS and VSIM avoid threads; no effect, since they never start one"},
 	}
 }
 

@@ -476,6 +476,7 @@ func libraryUsers() map[string][]string {
 		"al.essio.dev/pkg/shellescape":        {"cmd/redraft"},
 		"github.com/RoaringBitmap/roaring/v2": {"fsm/internal/types/search/*"},
 		"github.com/blevesearch/snowballstem": {"fsm/internal/types/search/*"},
+		"github.com/go-ego/gse":               {"fsm/internal/types/search/text/chinese"},
 		"github.com/pierrec/lz4/v4":           {"snapshot"},
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
 		"github.com/redis/rueidis":            nil, // only for tests

@@ -17,6 +17,9 @@ func TestDeterministic(t *testing.T) {
 	words := filepath.Join("fsm", "arena", "word.go")
 	// The work and memory of scripts must be counted in the same way on all nodes. gopher-lua does not export enough for that.
 	insight := []string{filepath.Join("fsm", "lua", "internal", "vm", "layout.go"), filepath.Join("fsm", "lua", "memory.go")}
+	// Like components, these keep something that belongs to one node: counters, marks of use, a dictionary that is loaded late, a cache.
+	nodeLocal := []string{"fsm/internal/types/search", "fsm/internal/types/search/catalog", "fsm/internal/types/search/text/chinese",
+		"fsm/internal/types/tdigest"}
 	banned := []string{"os", "log", "net", "math/rand", "crypto/rand", "runtime", "syscall", "unsafe"}
 	for _, p := range listPackages(t) {
 		name := p.name()
@@ -47,7 +50,7 @@ func TestDeterministic(t *testing.T) {
 				}
 			}
 			if name != "snapshot" && name != "fsm/internal/machine" && f.name != words {
-				f.inspectSynchronization(t, strings.HasPrefix(name, componentsDir) || name == "fsm/internal/types/search")
+				f.inspectSynchronization(t, strings.HasPrefix(name, componentsDir) || slices.Contains(nodeLocal, name))
 			}
 			f.inspectDeterminism(t, maps)
 		}

@@ -15,7 +15,7 @@ func typeImports() map[string][]string {
 		return componentImports(commands(append(more, types+name+"/*")...)...)
 	}
 	return map[string][]string{
-		"fsm/internal/paged":    {"fsm/value"},
+		"fsm/internal/paged":    {"fsm/internal/module", "fsm/value", "fsm/wire", "snapshot"},
 		"fsm/internal/module":   {"fsm/value", "snapshot"},
 		"fsm/internal/datatype": commands(),
 
@@ -26,23 +26,30 @@ func typeImports() map[string][]string {
 		types + "tdigest":     dataType("tdigest"),
 		types + "timeseries":  dataType("timeseries"),
 		types + "vectorset":   dataType("vectorset", search+"/vector", search+"/vector/kernel"),
-		types + "suggestions": dataType("suggestions", search+"/text"),
+		types + "suggestions": dataType("suggestions", "fsm/internal/lettercase"),
+
+		types + "vectorset/filter": values(),
 
 		json:               dataType("json"),
 		json + "/document": values(),
 		json + "/jsonpath": values(json + "/document"),
 
-		search + "/foreign": values(search+"/schema", "fsm/command"),
+		search + "/foreign": values(search+"/schema", search+"/lexicon", "fsm/command"),
 
 		search + "/vector":        values(search + "/vector/kernel"),
 		search + "/vector/kernel": nil,
 
-		search + "/quota":   nil,
-		search + "/text":    values("fsm/internal/lettercase"),
-		search + "/posting": values(),
-		search + "/schema":  values(search+"/text", search+"/vector", search+"/expr", search+"/quota", json+"/jsonpath"),
-		search + "/query":   values(search+"/text", search+"/vector", search+"/expr", search+"/schema", "fsm/geo"),
-		search + "/index":   commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
+		search + "/quota":          nil,
+		search + "/text":           values("fsm/internal/lettercase", search+"/text/*"),
+		search + "/text/chinese":   nil,
+		search + "/text/metaphone": nil,
+		search + "/shape":          values("fsm/internal/lettercase"),
+		search + "/lexicon":        values(),
+		search + "/posting":        values(),
+		search + "/schema": values(search+"/text", search+"/vector", search+"/expr", search+"/quota", search+"/shape", search+"/lexicon",
+			json+"/jsonpath"),
+		search + "/query": values(search+"/text", search+"/vector", search+"/expr", search+"/schema", search+"/shape", "fsm/geo"),
+		search + "/index": commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
 
 		search + "/expr":      values("fsm/geo"),
 		search + "/highlight": {search + "/text"},

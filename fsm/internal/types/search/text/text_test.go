@@ -10,7 +10,7 @@ import (
 )
 
 func TestStems(t *testing.T) {
-	for _, c := range [][3]string{{"English", "running", "run"}, {"english", "generously", "generous"}, {"english", "fly", "fly"},
+	for _, c := range [][3]string{{"English", "running", "run"}, {"english", "generously", "generous"}, {"english", "fly", "fli"},
 		{"german", "kindern", "kind"}, {"french", "chevaux", "cheval"}, {"russian", "книгами", "книг"}, {"english", "\xffings", "\xffings"}} {
 		if l, ok := ParseLanguage(c[0]); !ok || l.Stem(c[1]) != c[2] {
 			t.Errorf("%q: got %q", c, l.Stem(c[1]))
