@@ -75,6 +75,11 @@ const (
 	//   - A GEOSEARCHSTORE from another server searches a polygon as Valkey does (geo.Polygon.ValkeyRanges).
 	//   - Transactions may span groups, and hold keys until they have run (package crossgroup).
 	//   - JSON filters and queries take shortcuts, which change the counted work (Context.MayTakeShortcuts).
+	//   - There are time series, cuckoo filters, count-min sketches, top-k sketches, t-digests, vector sets and suggestions, with their
+	//     parameters. The cluster cannot be sharded while values link keys in different slots (module.Linked).
+	//   - Search has its parameters, synonyms, dictionaries, and all options of definitions and queries (schema.Defaults.Basic,
+	//     query.Options.Basic, request.Settings). New indexes have text.UnicodeTokenizer. Groups score by the statistics of the cluster, and the
+	//     graph of SVS-VAMANA gets upper layers (vector.Index.AddLayers).
 	LevelProduction = 12
 )
 

@@ -27,7 +27,10 @@ func comparedParameters() []string {
 		set-max-intset-entries set-max-listpack-entries set-max-listpack-value zset-max-listpack-entries zset-max-listpack-value
 		hll-sparse-max-bytes stream-node-max-bytes stream-node-max-entries stream-idmp-duration stream-idmp-maxsize
 		timeout tcp-keepalive maxclients maxmemory-clients client-query-buffer-limit tracking-table-max-keys busy-reply-threshold
-		slowlog-log-slower-than slowlog-max-len latency-monitor-threshold`)
+		slowlog-log-slower-than slowlog-max-len latency-monitor-threshold
+		bf-error-rate bf-initial-size bf-expansion-factor cf-bucket-size cf-initial-size cf-max-iterations cf-expansion-factor cf-max-expansions
+		ts-compaction-policy ts-retention-policy ts-duplicate-policy ts-chunk-size-bytes ts-encoding ts-ignore-max-time-diff ts-ignore-max-val-diff
+		search-default-dialect search-default-scorer search-bm25std-tanh-factor`)
 }
 
 // differingSettings returns the settings that differ, in the order in which they must be set.
@@ -44,7 +47,8 @@ func differingSettings(s *survey) (list []setting) {
 			_, has := s.oldConfig[name]
 			return has
 		})
-		if i < 0 {
+		_, clusterHas := s.config[name] // an earlier version may lack it
+		if i < 0 || !clusterHas {
 			continue
 		}
 		d := setting{name: name, old: s.oldConfig[names[i]], current: s.config[name]}

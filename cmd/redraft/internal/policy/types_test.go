@@ -17,7 +17,7 @@ func typeImports() map[string][]string {
 	return map[string][]string{
 		"fsm/internal/paged":    {"fsm/internal/module", "fsm/value", "fsm/wire", "snapshot"},
 		"fsm/internal/module":   {"fsm/value", "snapshot"},
-		"fsm/internal/datatype": commands(),
+		"fsm/internal/datatype": commands("fsm/parameter"),
 
 		types + "bloom":       dataType("bloom", "fsm/internal/murmur"),
 		types + "cuckoo":      dataType("cuckoo", "fsm/internal/murmur"),
@@ -28,7 +28,9 @@ func typeImports() map[string][]string {
 		types + "vectorset":   dataType("vectorset", search+"/vector", search+"/vector/kernel"),
 		types + "suggestions": dataType("suggestions", "fsm/internal/lettercase"),
 
-		types + "vectorset/filter": values(),
+		types + "vectorset/filter":     values(),
+		types + "timeseries/chunk":     values(),
+		types + "timeseries/aggregate": values(types+"timeseries/chunk", "fsm/command"),
 
 		json:               dataType("json"),
 		json + "/document": values(),

@@ -28,7 +28,8 @@ func TestEffectsOfEachCommand(t *testing.T) {
 	// These replace or delete a value, or do nothing to a large one.
 	replacing := strings.Fields(`bitop copy decr decrby del georadius georadiusbymember geosearchstore getdel getset incr incrby incrbyfloat
 		move mset msetnx pfmerge psetex rename renamenx restore restore-asking sdiffstore set setex setnx sinterstore sort sunionstore unlink
-		zdiffstore zinterstore zrangestore zunionstore delex delifeq increx msetex bf.reserve ft.del`)
+		zdiffstore zinterstore zrangestore zunionstore delex delifeq increx msetex bf.reserve ft.del cf.reserve
+		cms.initbydim cms.initbyprob topk.reserve tdigest.create tdigest.merge ts.create`)
 	rnd := rand.New(rand.NewPCG(3, 4))
 	specs := slices.DeleteFunc(machinetest.CommandsWithKeys(fsm.New()), func(s *command.Spec) bool { return !call.MayChange(s) })
 	for some := range slices.Chunk(specs, testsize.Of(10, 1)) { // beginning a move takes longer than a few commands
@@ -72,7 +73,7 @@ func runOnLarge(v *machinetest.Move, rnd *rand.Rand, spec *command.Spec) (asEffe
 	v.Source.Stamp += int64(rnd.IntN(20))
 	v.Source.Apply(nil)
 	v.Source.FillLarge()
-	fillModule(v.Source, spec.Group)
+	fillModule(v.Source, spec)
 	v.CatchUp("expiry")
 	args, keys := machinetest.CommandOnLarge(rnd, spec)
 	v.Source.Apply(nil, logitem.Append(nil, 0, args))
@@ -338,15 +339,17 @@ func FuzzMoveRecords(f *testing.F) {
 	})
 }
 
-// fillModule is FillLarge for the keys of a group of commands, if that is a module's data type. The values move in several pieces.
-func fillModule(l *machinetest.Log, group string) {
+// fillModule is FillLarge for the keys of a command, if it belongs to a module's data type. The values move in several pieces.
+func fillModule(l *machinetest.Log, spec *command.Spec) {
+	examples := machinetest.ExamplesOf(spec)
 	for i := range 2 {
-		key := fmt.Sprintf("{x}%s:%d", group, i)
-		switch group {
-		case "json":
+		switch key := fmt.Sprintf("{x}%s:%d", spec.Group, i); {
+		case spec.Group == "json":
 			l.Ask("JSON.SET", key, "$", machinetest.DocumentOf(200))
-		case "bloom":
+		case spec.Group == "bloom":
 			l.Ask("BF.RESERVE", key, "0.01", "3000")
+		case examples.Add != "" && l.Ask("EXISTS", key) == ":0\n":
+			l.CreateExample(examples, key, 200)
 		}
 	}
 }
