@@ -164,6 +164,8 @@ func (p *keyProbe) run(spec *command.Spec, args [][]byte) (worked bool) {
 			p.create(p.declared, spec, group, name, members)
 		}
 	}
+	p.all.PrepareExample(spec, args)
+	p.declared.PrepareExample(spec, args)
 	p.declared.Index = max(p.all.Index, p.declared.Index) // random choices depend on the index
 	p.all.Index = p.declared.Index
 	with, without := p.all.Ask(words...), p.declared.Ask(words...)

@@ -98,6 +98,7 @@ func TestLargeWorkIsCounted(t *testing.T) {
 			if !spec.Accepts(len(args)) {
 				continue
 			}
+			w.PrepareExample(spec, args)
 			c := measure(w, args)
 			worked = worked || c.failed == ""
 			problem = cmp.Or(c.failed, problem)

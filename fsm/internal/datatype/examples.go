@@ -9,4 +9,8 @@ type Examples struct {
 	Arguments map[string][]string
 	// Calls has, for the commands with these names, whole lines of arguments that fit together.
 	Calls map[string][]string
+
+	// Before has, for the commands with these names, the lines that must run first if the command is to succeed. In these lines, $1 and $2
+	// stand for the command's first two arguments. They may fail.
+	Before map[string][]string
 }

@@ -106,3 +106,16 @@ func (l *Log) CreateExample(examples datatype.Examples, key string, n int) {
 		l.Do(reply.Discard, expand(examples.Add, sameKey, i+1)...)
 	}
 }
+
+// PrepareExample runs the lines that a type's examples have in datatype.Examples.Before for a call.
+func (l *Log) PrepareExample(spec *command.Spec, args [][]byte) {
+	for _, line := range ExamplesOf(spec).Before[spec.FullName()] {
+		words := strings.Fields(line)
+		for i, word := range words {
+			if n := slices.Index([]string{"$1", "$2"}, word); n >= 0 {
+				words[i] = string(args[1+n])
+			}
+		}
+		l.Do(reply.Discard, words...)
+	}
+}

@@ -50,8 +50,15 @@ func examples() datatype.Examples {
 			"labelValue": {"example", "other"}, "alignment": {"0", "3"}, "bucketTimestamp": {"-", "+", "~"},
 		},
 		Calls: map[string][]string{
-			"ts.mrange":    {"- + FILTER kind=example", "- + FILTER kind=example GROUPBY kind REDUCE sum"},
-			"ts.mrevrange": {"- + FILTER kind=example", "- + AGGREGATION twa 10 EMPTY FILTER kind=example"},
+			"ts.mrange":     {"- + FILTER kind=example", "- + FILTER kind=example GROUPBY kind REDUCE sum"},
+			"ts.mrevrange":  {"- + FILTER kind=example", "- + AGGREGATION twa 10 EMPTY FILTER kind=example"},
+			"ts.create":     {"destination CHUNK_SIZE 1048576 LABELS kind other"},
+			"ts.createrule": {"KEY destination AGGREGATION twa 1000000", "KEY KEY AGGREGATION sum 10"},
+			"ts.deleterule": {"KEY destination", "KEY KEY"},
+		},
+		Before: map[string][]string{
+			"ts.createrule": {"TS.CREATE $2"},
+			"ts.deleterule": {"TS.CREATE $2", "TS.CREATERULE $1 $2 AGGREGATION sum 10"},
 		},
 	}
 }
