@@ -112,10 +112,8 @@ func maddCommand(ctx *call.Context) {
 		time, problem := e.addToExisting(args[0], args[1:])
 		outcomes = append(outcomes, outcome{time, problem})
 	}
-	for i, o := range outcomes {
-		if o.problem == "" {
-			e.publish("ts.add", ctx.Args[1+3*i])
-		}
+	for i := range outcomes { // as in Redis, even for a sample that is refused
+		e.publish("ts.add", ctx.Args[1+3*i])
 	}
 	e.commit()
 	ctx.Out.Array(len(outcomes))

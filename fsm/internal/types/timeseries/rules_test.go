@@ -172,6 +172,7 @@ func TestWritesToDestinationsAreAnnounced(t *testing.T) {
 	for line, events := range map[string][]string{
 		"TS.ADD {s} 30 1":              {"ts.add:dest {s}d", "ts.add {s}"},
 		"TS.INCRBY {s} 1 TIMESTAMP 30": {"ts.add:dest {s}d", "ts.incrby {s}"},
+		"TS.MADD {s} 30 1 none 1 1":    {"ts.add:dest {s}d", "ts.add {s}", "ts.add none"},
 		"TS.ADD {s} 2 1":               {"ts.add {s}"},
 		"TS.DEL {s} 0 5":               {"ts.del {s}"},
 		"RENAME {s} {s}r":              {"new {s}r", "rename_from {s}", "rename_to {s}r"},
