@@ -13,7 +13,10 @@ func TestReplicationFormatOfIndexes(t *testing.T) {
 	t.Parallel()
 	l := machinetest.NewReplicationLog(t)
 	l.ExpectStream("HSET h f v → SELECT 0; hset h f v\n" +
-		"FT.CREATE i SCHEMA f TAG → PING redraft-index:\x09ft.create\x01i\x06SCHEMA\x01f\x03TAG\n" +
+		"FT.CREATE i TOKENIZER REDIS SCHEMA f TAG → PING redraft-index:\x09ft.create\x01i\x09TOKENIZER\x05REDIS\x06SCHEMA\x01f\x03TAG\n" +
+		"FT.CREATE j PREFIX 1 j SCHEMA n GEO → PING redraft-index:\x09ft.create\x01j\x02ON\x04HASH\x06PREFIX\x011\x01j\x08LANGUAGE\x07english" +
+		"\x05SCORE\x011\x09TOKENIZER\x07UNICODE\x06SCHEMA\x01n\x02AS\x01n\x03GEO\n" +
+		"FT.SYNUPDATE j g word → PING redraft-index:\x0cft.synupdate\x01j\x01g\x04word\n" +
 		"FT.ALIASADD a i → PING redraft-index:\x0bft.aliasadd\x01a\x01i\n" +
 		"FT.DROPINDEX a DD → MULTI; PING redraft-index:\x0cft.dropindex\x01i; DEL h; EXEC")
 	l.Ask("FT.ALIASDEL", "a")

@@ -102,7 +102,7 @@ func (s *Search) databasesChanged(c machine.DatabaseChange) {
 }
 
 func (s *Search) share() func(dst []byte) []byte {
-	definitions := s.indexes().Encode()
+	definitions := s.indexes().EncodeShared()
 	return func(dst []byte) []byte { return append(dst, definitions...) }
 }
 

@@ -26,7 +26,15 @@ func appendNumbers(dst []byte, numbers ...uint64) []byte {
 }
 
 // Encode returns everything but the contents of the indexes. The result is empty if there has never been an index or a dictionary.
-func (c *Catalog) Encode() []byte {
+func (c *Catalog) Encode() []byte { return c.encode(func(l lease) lease { return l }) }
+
+// EncodeShared is like Encode, but for the other groups. It leaves out the parts of leases that change without a new shared state.
+func (c *Catalog) EncodeShared() []byte {
+	return c.encode(func(l lease) lease { return lease{expired: l.expired} })
+}
+
+// encode encodes the catalog, and of each lease what keep returns.
+func (c *Catalog) encode(keep func(lease) lease) []byte {
 	if c.revision == 0 {
 		return nil
 	}
@@ -43,22 +51,23 @@ func (c *Catalog) Encode() []byte {
 		b = wire.AppendBytes(wire.AppendBytes(b, a.Name), a.Index)
 	}
 	if c.total.words > 0 || slices.ContainsFunc(c.indexes, (*Index).IsTemporary) { // earlier feature levels have neither
-		b = c.appendExtension(b)
+		b = c.appendExtension(b, keep)
 	}
 	return b
 }
 
 // appendExtension appends the dictionaries, and the synonyms and the lease of each index.
-func (c *Catalog) appendExtension(b []byte) []byte {
+func (c *Catalog) appendExtension(b []byte, keep func(lease) lease) []byte {
 	b = c.dictionaries.Append(b)
 	for _, x := range c.indexes {
 		b = x.Definition().Synonyms.Groups().Append(b)
-		switch {
-		case !x.IsTemporary():
-		case x.Expired():
-			b = wire.AppendBytes(appendNumbers(b, uint64(x.temporary.lastUse), 1), x.temporary.swept.String())
-		default:
-			b = appendNumbers(b, uint64(x.temporary.lastUse), 0)
+		if !x.IsTemporary() {
+			continue
+		}
+		if l := keep(x.temporary.lease); l.expired {
+			b = wire.AppendBytes(appendNumbers(b, uint64(l.lastUse), 1), l.swept.String())
+		} else {
+			b = appendNumbers(b, uint64(l.lastUse), 0)
 		}
 	}
 	return b

@@ -10,6 +10,21 @@ import (
 // workSynonyms is the work of looking up a list of synonyms, in the units of package call.
 const workSynonyms = 20
 
+// An Expander selects the expansions of a word.
+type Expander uint8
+
+// The expanders.
+const (
+	ExpandAll Expander = iota
+	ExpandSynonyms
+	ExpandSounds
+	ExpandStems
+)
+
+func (p *parser) expands(e Expander) bool {
+	return p.options.Expander == ExpandAll || p.options.Expander == e
+}
+
 // expanded returns the node for a word: the union of the word itself, its synonyms, the words that sound like it, the words with the same
 // stem, and the stem where it occurs as a word. The result is nil for a stop word.
 func (p *parser) expanded(term string) *Node {
@@ -35,7 +50,7 @@ func (p *parser) expansion(fields []*schema.Field, terms ...string) *Node {
 // synonyms returns a node for each group of synonyms that has the term.
 func (p *parser) synonyms(term string) (nodes []*Node) {
 	synonyms := p.query.def.Synonyms
-	if synonyms.Bytes() == 0 {
+	if synonyms.Bytes() == 0 || !p.expands(ExpandSynonyms) {
 		return nil
 	}
 	p.meter.Spend(workSynonyms)
@@ -59,7 +74,7 @@ func (p *parser) synonyms(term string) (nodes []*Node) {
 }
 
 func (p *parser) sounds(term string) []*Node {
-	if len(p.scope.phonetic) == 0 {
+	if len(p.scope.phonetic) == 0 || !p.expands(ExpandSounds) {
 		return nil
 	}
 	p.meter.Spend(text.WorkPhonetic)
@@ -73,7 +88,7 @@ func (p *parser) sounds(term string) []*Node {
 }
 
 func (p *parser) stems(term string) []*Node {
-	if len(p.scope.stemmed) == 0 || p.query.language == text.Chinese {
+	if len(p.scope.stemmed) == 0 || p.query.language == text.Chinese || !p.expands(ExpandStems) {
 		return nil
 	}
 	p.meter.Spend(text.WorkStem)

@@ -30,6 +30,7 @@ type Options struct {
 	Dialect     int               // 0 means 1; dialects above 2 have the syntax of 2
 	Params      map[string][]byte // PARAMS
 	Verbatim    bool              // words match only themselves
+	Expander    Expander          // what else a word matches
 	NoStopWords bool              // stop words stay in the query
 	Language    string            // empty for the language of the index
 	Slop        *int              // SLOP; nil or negative for no limit

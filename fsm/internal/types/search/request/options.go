@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
@@ -77,7 +78,14 @@ func (r *retrieval) parseScorer(a *arguments) {
 func (r *retrieval) parseExpander(keyword string, a *arguments) {
 	a.requireProduction(keyword)
 	switch keywordOf(a.next(keyword)) {
-	case "DEFAULT", "SBSTEM", "SYNONYM", "PHONETIC":
+	case "DEFAULT":
+		r.syntax.Expander = query.ExpandAll
+	case "SBSTEM":
+		r.syntax.Expander = query.ExpandStems
+	case "SYNONYM":
+		r.syntax.Expander = query.ExpandSynonyms
+	case "PHONETIC":
+		r.syntax.Expander = query.ExpandSounds
 	default:
 		r.syntax.Verbatim = true
 	}
