@@ -141,11 +141,12 @@ func testModulesInConsole(t *harness.T) {
 	harness.ExpectConsolePage(t, keys+"?key=filter", 200, "Length in items: 3", "Expansion rate")
 }
 
-// redisIndex returns the data of RediSearch 2.0 for an index with the text field f, which has options.
-func redisIndex(name string, options int) string {
+// redisIndex returns the data of RediSearch 2.0 for an index with the text field f, which has options. language is the
+// number of the index's language.
+func redisIndex(name string, options, language int) string {
 	payload := snapshot.AppendPayload(nil, snapshot.Version, func(w *snapshot.Writer) {
 		w.ModuleKey(nil, snapshot.ModuleID{Name: "ft_index0", Version: 17}, func(w *snapshot.ModuleWriter) {
-			for _, item := range []any{1, 1, name, 0x53, 1, "f", 1, options, -1, 0, 1.0, "HASH", 1, "", 0, 0, 0, 0, 1.0, 0, 0, 0} {
+			for _, item := range []any{1, 1, name, 0x53, 1, "f", 1, options, -1, 0, 1.0, "HASH", 1, "", 0, 0, 0, 0, 1.0, language, 0, 0} {
 				switch item := item.(type) {
 				case int:
 					w.Signed(int64(item))
@@ -164,24 +165,27 @@ func redisIndex(name string, options int) string {
 func TestModulesOfRedis(t *testing.T) { harness.Simulated(t, testModulesOfRedis) }
 
 func testModulesOfRedis(t *harness.T) {
-	const phonetic, hash, end = 8, "\x04\x01a\x01\x01f\x04word", "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
-	rdb := "REDIS0009" + redisIndex("plain", 0) + redisIndex("sounds", phonetic) + hash + end
+	const phonetic, english, unknownLanguage = 8, 0, 99
+	const hash, end = "\x04\x01a\x01\x01f\x04word", "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	rdb := "REDIS0009" + redisIndex("plain", 0, english) + redisIndex("sounds", phonetic, english) +
+		redisIndex("later", 0, unknownLanguage) + hash + end
 	commands := harness.Encode(
 		"HSET b f words g x", "HSET expired f word", "PEXPIREAT expired 1", "_FT._ALTERIFNX plain SCHEMA ADD g TAG",
 		"_FT._ALIASADDIFNX current plain", "FT._CREATEIFNX brief SCHEMA f TAG", "BF.RESERVE full 0.001 1 NONSCALING", "BF.ADD full a",
 		"BF.ADD full b", "FT._ALTERIFNX plain SCHEMA ADD g TAG", "SELECT 1", "_FT._DROPINDEXIFX brief _FORCEKEEPDOCS")
 	file := t.WriteFile("appendonly.aof", rdb+strings.ReplaceAll(string(commands), " ", "_")) // Encode turns underscores into spaces
 	p := t.NewNode("node1", "--restore", file, "--restore-skip-unsupported")
-	p.RefusedWith([]string{"--restore-skip-unsupported=false"}, `the search index "sounds"`, "PHONETIC")
+	p.RefusedWith([]string{"--restore-skip-unsupported=false"}, `the search index "later"`, "language")
 	say := p.Start().Ready().Talk()
 	p.AwaitOutput("skipped=1", 1)
-	say("FT._LIST", "[plain]")
+	say("FT._LIST", "[plain sounds]")
+	say("FT.SEARCH sounds wurd NOCONTENT", "[1 a]")
 	say("FT.SEARCH current word NOCONTENT SORTBY f", "[2 a b]")
 	say("FT.SEARCH current @g:{x} NOCONTENT", "[1 b]")
 
 	say("FLUSHALL", "OK")
 	command := "import -p " + p.Port() + " " + t.WriteFile("dump.rdb", rdb)
-	t.ExpectRun(1, command, `the search index "sounds"`, "nothing was written")
+	t.ExpectRun(1, command, `the search index "later"`, "nothing was written")
 	t.ExpectRun(0, command+" --skip-unsupported", `created the search index "plain"`)
 	say("FT.SEARCH plain word NOCONTENT", "[1 a]")
 }
