@@ -77,7 +77,8 @@ func run(args []string) error {
 	flags.IntVar(&o.touch, "touch", 0, "`MB` of memory that index-recovery uses and frees just before it starts a node")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
 	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values, or documents or items;\n"+
-		"0: 100000 for throughput, changes, tokens, documents and items, 300000 for ranking and index-recovery, 10000000 for sizes, 1000000 otherwise")
+		"0: 100000 for throughput, changes, tokens, documents and items, "+
+		"300000 for ranking and index-recovery, 10000000 for sizes, 1000000 otherwise")
 	flags.IntVar(&o.dim, "dim", 768, "floats in a vector, for vectors and indexing")
 	flags.DurationVar(&o.rtt, "rtt", 0, "time that a proxy adds to each round trip between two nodes; clients are not delayed")
 	flags.Usage = func() {

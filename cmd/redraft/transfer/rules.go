@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redraftdb/redraft/snapshot"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/rdbkeys"
 )
 
 // DUMP leaves out the compaction rules of a time series, and RESTORE REPLACE of either end removes a rule. So an import from a server
@@ -18,14 +18,8 @@ const seriesType = "TSDB-TYPE"
 
 // mayHaveSeries reports whether any of the payloads may hold a time series. It looks only at their first bytes.
 func mayHaveSeries(dumps []dump) bool {
-	const (
-		nameEnd    = 8          // the type and the module's ID up to here do not depend on the version
-		attributes = "\xf1\xf3" // the opcodes that can precede a type
-	)
-	empty := snapshot.AppendPayload(nil, snapshot.Version, func(w *snapshot.Writer) {
-		w.ModuleKey(nil, snapshot.ModuleID{Name: seriesType}, func(*snapshot.ModuleWriter) {})
-	})
-	prefix := string(empty[:nameEnd])
+	const attributes = "\xf1\xf3" // the opcodes that can precede a type
+	prefix := rdbkeys.PayloadPrefix(seriesType)
 	return slices.ContainsFunc(dumps, func(d dump) bool {
 		return strings.HasPrefix(d.payload, prefix) || (d.payload != "" && strings.IndexByte(attributes, d.payload[0]) >= 0)
 	})

@@ -119,7 +119,8 @@ func connect(ctx context.Context, dialer client.Dialer, e Endpoint, secure *tls.
 	info, err := s.info(ctx, "default")
 	var probes []result
 	if err == nil {
-		probes, err = s.database(0).pipeline(ctx, []command{{"PEXPIRETIME", "k"}, {"HPEXPIRETIME", "k", "FIELDS", 1, "f"}, {"VRANGE", "k", "-", "+", 1}})
+		probes, err = s.database(0).pipeline(ctx, []command{
+			{"PEXPIRETIME", "k"}, {"HPEXPIRETIME", "k", "FIELDS", 1, "f"}, {"VRANGE", "k", "-", "+", 1}})
 	}
 	s.close() // these connections were opened before prepare knew the kind of server
 	if err != nil {

@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/rdbkeys"
-	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/resp/client"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
@@ -71,7 +69,7 @@ func (c *checker) warnAboutModules(ctx context.Context, modules []string) {
 // isBuiltIn reports whether redraft has the commands of a module.
 func isBuiltIn(module string) bool {
 	const valkeyJSON = "json"
-	return module == valkeyJSON || slices.ContainsFunc(fsm.Commands(), func(s *command.Spec) bool { return s.InModule() && s.Module == module })
+	return module == valkeyJSON || rdbkeys.HasModule(module)
 }
 
 // countUnsupportedKeys scans the old server, and counts the keys of each type that redraft does not have.

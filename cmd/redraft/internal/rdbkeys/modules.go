@@ -3,8 +3,10 @@ package rdbkeys
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -12,6 +14,20 @@ import (
 // HasModuleType reports whether a reply to TYPE names a module type that redraft supports.
 func HasModuleType(name string) bool {
 	return fsm.ModuleCodecs(fsm.NewestLevel).Accepts(snapshot.ModuleID{Name: name})
+}
+
+// HasModule reports whether redraft has the commands of a module. name is as in MODULE LIST.
+func HasModule(name string) bool {
+	return slices.ContainsFunc(fsm.Commands(), func(s *command.Spec) bool { return s.InModule() && s.Module == name })
+}
+
+// PayloadPrefix returns the bytes with which the DUMP payloads of a module type begin, in all of its versions.
+func PayloadPrefix(moduleType string) string {
+	const length = 8 // the RDB type, and the module's ID up to the bytes that have its version
+	empty := snapshot.AppendPayload(nil, snapshot.Version, func(w *snapshot.Writer) {
+		w.ModuleKey(nil, snapshot.ModuleID{Name: moduleType}, func(*snapshot.ModuleWriter) {})
+	})
+	return string(empty[:length])
 }
 
 // Canonical converts the DUMP payload of a module's value to a form in which equal values have equal bytes. A payload that it cannot read
