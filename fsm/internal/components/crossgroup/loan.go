@@ -26,6 +26,10 @@ func errTooLarge() string {
 		"Give the keys the same hash tag", MaxCopyBytes>>20)
 }
 
+// errLinked is the reply to a borrowed command that would take a value away from the keys that it is linked to (module.Linked). The
+// command cannot find that out itself, because it has no copies of those keys.
+const errLinked = "CROSSSLOT A rule links the key to a key in another slot. Give the keys the same hash tag, or delete the rule"
+
 // A loan is what one group contributes to a borrowed command.
 type loan struct {
 	problem  string            // an error with which the command must fail, or ""; a loan with an error has no items
@@ -51,6 +55,7 @@ type lentKey struct {
 	name     []byte
 	arg      int  // its first index among the arguments
 	written  bool // the command may change it
+	deleted  bool // the command may delete it, as RENAME does
 	replaced bool // the command does not look at its value
 }
 
@@ -61,7 +66,8 @@ func ownKeys(spec *command.Spec, args [][]byte, s *Step) (keys []lentKey) {
 	for _, ref := range refs {
 		if _, isOwn := slices.BinarySearch(own, ref.Index); isOwn {
 			written := call.MayChange(spec) && ref.Flags&command.RO == 0
-			keys = append(keys, lentKey{name: args[ref.Index], arg: ref.Index, written: written, replaced: ref.Flags&command.OW != 0})
+			keys = append(keys, lentKey{name: args[ref.Index], arg: ref.Index, written: written, replaced: ref.Flags&command.OW != 0,
+				deleted: ref.Flags&command.Delete != 0})
 		}
 	}
 	slices.SortStableFunc(keys, func(a, b lentKey) int { return bytes.Compare(a.name, b.name) })
@@ -73,6 +79,7 @@ func ownKeys(spec *command.Spec, args [][]byte, s *Step) (keys []lentKey) {
 		}
 		last := &merged[len(merged)-1]
 		last.written = last.written || key.written
+		last.deleted = last.deleted || key.deleted
 		last.replaced = last.replaced && key.replaced
 	}
 	return merged
@@ -94,6 +101,10 @@ func (r *runner) makeLoan(s *Step) loan {
 				continue
 			}
 			ref, _ := ctx.Lookup(key.name) // it counts as used
+			if key.deleted && slices.ContainsFunc(ctx.DB.LinksAt(ref), func(link string) bool { return ctx.IsLinked(key.name, link) }) {
+				l.problem = errLinked
+				continue
+			}
 			item := copyOf(ctx, key, ref, left)
 			l.items = append(l.items, item)
 			left -= int64(len(item))
