@@ -41,7 +41,8 @@ func Component() machine.Component {
 
 func examples() datatype.Examples {
 	return datatype.Examples{
-		Add: "TS.ADD KEY # # LABELS kind example",
+		Create: "TS.CREATE KEY CHUNK_SIZE 64 LABELS kind example",
+		Add:    "TS.ADD KEY # # LABELS kind example",
 		Arguments: map[string][]string{
 			"fromTimestamp": {"-", "0", "5"}, "toTimestamp": {"+", "1000000", "20"}, "sampleTimestamp": {"*", "7", "2000000"},
 			"sampleValue": {"1", "2.5", "nan"}, "addend": {"1", "2.5"}, "subtrahend": {"1", "2.5"}, "chunkSize": {"48", "4096"},
@@ -52,6 +53,7 @@ func examples() datatype.Examples {
 		Calls: map[string][]string{
 			"ts.mrange":     {"- + FILTER kind=example", "- + FILTER kind=example GROUPBY kind REDUCE sum"},
 			"ts.mrevrange":  {"- + FILTER kind=example", "- + AGGREGATION twa 10 EMPTY FILTER kind=example"},
+			"ts.del":        {"KEY # #", "KEY 1 #"},
 			"ts.create":     {"destination CHUNK_SIZE 1048576 LABELS kind other"},
 			"ts.createrule": {"KEY destination AGGREGATION twa 1000000", "KEY KEY AGGREGATION sum 10"},
 			"ts.deleterule": {"KEY destination", "KEY KEY"},
