@@ -161,18 +161,18 @@ func (m *ModuleReader) String() (b []byte) {
 func (w *Writer) ModuleKey(key []byte, id ModuleID, writeItems func(*ModuleWriter)) {
 	w.Key(TypeModule2, key)
 	w.Length(id.number())
-	writeItems(&ModuleWriter{w, key})
+	writeItems(&ModuleWriter{w, &key})
 	w.Length(itemEnd)
 }
 
 // A ModuleWriter writes the items of a module's value.
 type ModuleWriter struct {
 	w   *Writer
-	key []byte
+	key *[]byte // a pointer, so that the struct stays comparable
 }
 
 // Key returns the key whose value is being written, for the types that repeat it in the value. It is empty in a payload.
-func (m *ModuleWriter) Key() []byte { return m.key }
+func (m *ModuleWriter) Key() []byte { return *m.key }
 
 // Unsigned writes an integer.
 func (m *ModuleWriter) Unsigned(n uint64) {

@@ -75,7 +75,9 @@ func (x *tagIndex) set(key []byte, tags []string) {
 		return
 	}
 	if x.order == nil {
-		less := func(a, b taggedKey) bool { return cmp.Or(strings.Compare(a.tag, b.tag), strings.Compare(a.key, b.key)) < 0 }
+		less := func(a, b taggedKey) bool {
+			return cmp.Or(strings.Compare(a.tag, b.tag), strings.Compare(a.key, b.key)) < 0
+		}
 		x.order = btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
 		x.byKey = map[string]keyTags{}
 	}

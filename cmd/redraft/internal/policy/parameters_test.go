@@ -35,7 +35,8 @@ func TestParametersHaveEffect(t *testing.T) {
 		}
 	}
 	for _, p := range config.Parameters() {
-		if !p.Is(parameter.Replicated) && p.Reason == "" && !used[p.Name] && p.Name != "include" {
+		runByReader := p.Name == "include" || p.Name == "loadmodule"
+		if !p.Is(parameter.Replicated) && p.Reason == "" && !used[p.Name] && !runByReader {
 			t.Errorf("parameter %s has no effect", p.Name)
 		}
 	}

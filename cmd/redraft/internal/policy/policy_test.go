@@ -81,7 +81,7 @@ func allowedImports() map[string][]string {
 		"fsm/internal/machinetest":   {"fsm", "fsm/*", "fsm/redistest", "fsm/transcript", "snapshot"},
 		"fsm/internal/testsize":      nil,
 		"fsm/internal/types/hash":    family("snapshot"),
-		"fsm/internal/types/keys":    family("snapshot"),
+		"fsm/internal/types/keys":    family("snapshot", "fsm/internal/module"),
 		"fsm/internal/types/list":    family(),
 		"fsm/internal/types/set":     family(),
 		"fsm/internal/types/streams": family("fsm/blocked", "fsm/internal/idempotence", "snapshot"),

@@ -58,7 +58,7 @@ func typeImports() map[string][]string {
 		search + "/pipeline":  values(search+"/expr", search+"/schema", search+"/text", "fsm/random"),
 		search + "/request":   commands(search+"/*", json+"/*"),
 
-		search + "/catalog": commands(search + "/*"),
+		search + "/catalog": commands(search+"/*", "fsm/slots"),
 		search:              componentImports(commands(search + "/*")...),
 	}
 }

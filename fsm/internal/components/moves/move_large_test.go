@@ -29,7 +29,7 @@ func TestEffectsOfEachCommand(t *testing.T) {
 	replacing := strings.Fields(`bitop copy decr decrby del georadius georadiusbymember geosearchstore getdel getset incr incrby incrbyfloat
 		move mset msetnx pfmerge psetex rename renamenx restore restore-asking sdiffstore set setex setnx sinterstore sort sunionstore unlink
 		zdiffstore zinterstore zrangestore zunionstore delex delifeq increx msetex bf.reserve ft.del cf.reserve
-		cms.initbydim cms.initbyprob topk.reserve tdigest.create tdigest.merge ts.create ts.createrule ts.deleterule`)
+		cms.initbydim cms.initbyprob cms.merge topk.reserve tdigest.create tdigest.merge ts.create ts.createrule ts.deleterule`)
 	rnd := rand.New(rand.NewPCG(3, 4))
 	specs := slices.DeleteFunc(machinetest.CommandsWithKeys(fsm.New()), func(s *command.Spec) bool { return !call.MayChange(s) })
 	for some := range slices.Chunk(specs, testsize.Of(10, 1)) { // beginning a move takes longer than a few commands

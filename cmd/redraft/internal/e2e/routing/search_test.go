@@ -1,10 +1,10 @@
 package routing
 
 import (
-	"time"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )

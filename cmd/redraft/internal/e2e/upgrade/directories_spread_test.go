@@ -52,6 +52,9 @@ func (w *directoryWriter) writeSpread(store string) {
 	if w.level >= 10 {
 		w.modules()
 	}
+	if w.level >= 12 {
+		w.newerTypes()
+	}
 	if w.level >= 11 {
 		w.switchFeedOn()
 		w.writeOnce("first")

@@ -206,7 +206,7 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 		}
 	}
 	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, 8: loggedSinceLevel8, 10: loggedModules,
-		11: {"redraft-once"}, 12: {"large once", "redraft-locate"}}
+		11: {"redraft-once"}, 12: append([]string{"large once", "redraft-locate"}, loggedTypes...)}
 	switch content {
 	case "snapshot":
 		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6,

@@ -112,6 +112,7 @@ func (w *directoryWriter) write(store string) {
 		w.modules()
 	}
 	if w.level >= 12 {
+		w.newerTypes()
 		w.limitedOnce()
 	}
 	w.otherNode()
@@ -428,6 +429,11 @@ func (w *directoryWriter) questions() (list []question) {
 	}
 	if w.level >= 10 {
 		for _, words := range questionsOnModules() {
+			ask(words...)
+		}
+	}
+	if w.level >= 12 {
+		for _, words := range questionsOnNewerTypes() {
 			ask(words...)
 		}
 	}

@@ -61,13 +61,13 @@ func isPlainASCII(s string) bool {
 // affixed reads a word with a star before or after it. If the index would split the word, a star belongs only to the part next to it.
 func (p *parser) affixed() *Node {
 	t := p.advance()
-	terms := p.termsOf(t)
-	if len(terms) == 0 {
+	words := p.termsOf(t)
+	if len(words) == 0 {
 		return newNode(Nothing)
 	}
 	var parts []*Node
-	for i, term := range terms {
-		before, after := t.starBefore && i == 0, t.starAfter && i == len(terms)-1
+	for i, term := range words {
+		before, after := t.starBefore && i == 0, t.starAfter && i == len(words)-1
 		if before || after {
 			parts = append(parts, p.patternNode(text.Pattern{Form: affixForm(before, after), Text: term}))
 		} else {

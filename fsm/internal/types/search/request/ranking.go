@@ -154,9 +154,9 @@ func NextRound(args, partials [][]byte) ([][]byte, error) {
 	return append(slices.Clone(args), []byte(option), value), nil
 }
 
-func sumStatistics(contents [][]byte) ([]byte, error) {
+func sumStatistics(answers [][]byte) ([]byte, error) {
 	var sum index.Statistics
-	for _, content := range contents {
+	for _, content := range answers {
 		r := wire.NewReader(content[1:])
 		statistics, ok := index.ReadStatistics(&r)
 		if !ok || !r.Done() {
@@ -167,10 +167,10 @@ func sumStatistics(contents [][]byte) ([]byte, error) {
 	return sum.Append(nil), nil
 }
 
-func bestScore(contents [][]byte) ([]byte, error) {
+func bestScore(answers [][]byte) ([]byte, error) {
 	var leaders []leader
 	var k uint64
-	for _, content := range contents {
+	for _, content := range answers {
 		r := wire.NewReader(content[1:])
 		k = r.Uvarint()
 		for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
