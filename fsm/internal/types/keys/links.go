@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
@@ -28,6 +29,10 @@ func linkedKeys(ctx *call.Context, ref keyspace.Ref, from, to []byte) (others []
 		ctx.Spend(workTag*int64(1+ctx.DB.TagCount(end)) + call.WorkCopy*int64(len(ctx.DB.LinksAt(end))+len(others)))
 		others = append(others, other)
 	}
+	if growth := len(others) * (len(to) - len(from)); growth > 0 { // each of them stores the name
+		ctx.SpendGrowth(0, growth)
+		ctx.NeedRoom(int64(growth))
+	}
 	return others, true
 }
 
@@ -50,7 +55,12 @@ func renameLinks(ctx *call.Context, from, to []byte, others []string) {
 	}
 }
 
-// mayRestoreLinks reports whether key may have the links of the value at ref, which is in a scratch database.
+// mayRestoreLinks reports whether key may have the links of the value at ref, which is in a scratch database. Only the end
+// with module.TagLinked is checked, because the other end may name a key that was deleted long ago.
 func mayRestoreLinks(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keyspace.Ref) bool {
+	v, linked := scratch.ModuleAt(ref).(module.Linked)
+	if !linked || !slices.Contains(v.Tags(), module.TagLinked) {
+		return true
+	}
 	return !slices.ContainsFunc(scratch.LinksAt(ref), func(other string) bool { return !ctx.MayLink(key, []byte(other)) })
 }

@@ -75,6 +75,14 @@ func TestCorrectionCanEmptyABucket(t *testing.T) {
 	want(l, "TS.ADD s 1 5 ON_DUPLICATE LAST; TS.GET d", "*0")
 }
 
+func TestDeletionKeepsOlderBuckets(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLatestLog(t)
+	do(l, "TS.CREATE s RETENTION 100 CHUNK_SIZE 48 ENCODING UNCOMPRESSED; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10")
+	do(l, "TS.MADD s 1 1 s 2 1 s 3 1 s 1000 1 s 1001 1 s 1002 1 s 1003 1")
+	want(l, "TS.DEL s 1000 1003; TS.GET d", "*2 :0 +3")
+}
+
 func newFeedLog(t *testing.T) *machinetest.FeedLog {
 	l := &machinetest.FeedLog{Log: machinetest.NewLatestLog(t)}
 	fsm.ChangeFeedOf(l.M).SetSink(l)
@@ -234,8 +242,11 @@ func TestRulesKeepTheirSlot(t *testing.T) {
 	l := machinetest.NewLatestLog(t)
 	do(l, withRule+"; TS.CREATE far; TS.CREATE gone; TS.CREATERULE {s} far AGGREGATION sum 10; TS.CREATERULE {s} gone AGGREGATION sum 10")
 	do(l, "DEL gone")
-	ref, _ := l.State().Databases[0].Find([]byte("far"))
-	linked := l.State().Databases[0].AppendPayload(nil, ref, snapshot.Version) // as a file or the change feed has it
+	payloadWithLinks := func(key string) string { // as a file or the change feed has it
+		ref, _ := l.State().Databases[0].Find([]byte(key))
+		return string(l.State().Databases[0].AppendPayload(nil, ref, snapshot.Version))
+	}
+	source, destination := payloadWithLinks("{s}"), payloadWithLinks("far")
 	l.Expect(`delete the rules: "{s}" -> "far"`+"\n", spread)
 	if l.M.CheckLinks() == nil || l.M.ClusterMap().IsSpread() {
 		t.Fatal("the cluster can be sharded")
@@ -247,7 +258,8 @@ func TestRulesKeepTheirSlot(t *testing.T) {
 	l.Says("CROSSSLOT", "TS.CREATERULE {s} far AGGREGATION sum 10")
 	l.Says("CROSSSLOT", "RENAME {s}d elsewhere")
 	l.Says("CROSSSLOT", "RENAME {s} elsewhere")
-	l.Expect("CROSSSLOT", l.ItemOf("RESTORE", "elsewhere", "0", string(linked)))
+	l.Expect("CROSSSLOT", l.ItemOf("RESTORE", "elsewhere", "0", source))
+	l.Expect("OK", l.ItemOf("RESTORE", "elsewhere", "0", destination)) // its source may be long gone
 	want(l, "RENAME {s} {s}new; TS.ADD {s}new 10 1; TS.GET {s}d", "*2 :0 +1")
 	l.Config("ts-compaction-policy", "sum:10m:0")
 	want(l, "TS.ADD {t} 1 1; TS.ADD u 1 1; TS.QUERYINDEX aggregation=SUM", `~1 "{t}_SUM_10"`)

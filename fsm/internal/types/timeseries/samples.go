@@ -145,16 +145,16 @@ func (e *edit) deleteBuckets(d *draft, r *rule, from, to, last int64) {
 	// The open bucket is gone, so the destination's last bucket becomes the open one. A replayed effect could not find that.
 	e.wholeForMoves = true
 	var previous chunk.Sample
+	var found bool
 	if dest := e.destOf(r); dest != nil {
-		var found bool
 		previous, found = first(dest.retained(e.ctx), 0, open.Start-1, true)
-		if found {
-			e.deleteFromDest(r, previous.Time, previous.Time)
-		}
 	}
 	*r, isEmpty = r.recompute(r.buckets.At(previous.Time), source)
-	if isEmpty {
+	switch {
+	case isEmpty: // the source no longer has the samples of that bucket, so it stays closed
 		*r = newRule(r.dest, r.open.Kind(), r.buckets)
+	case found:
+		e.deleteFromDest(r, previous.Time, previous.Time)
 	}
 }
 
