@@ -26,7 +26,7 @@ func (g *Graph) UnusedAfter(id uint32) uint32 {
 // Place adds a node without links, followed by the given number of unused ids. It reports whether it could: the id must be at least Span,
 // and no other node may have the vector.
 func (g *Graph) Place(id, unusedAfter uint64, v Vector, height uint64, m module.Meter) bool {
-	const idsPerUnit = 32
+	const idsPerUnit = 4 // saving and copying the graph visit every id
 	span := uint64(g.Span())
 	inRange := span <= id && id < MaxNodes && unusedAfter < MaxNodes-id && 0 < height && height <= maxHeight
 	if _, taken := g.Find(v); taken || !inRange {

@@ -5,13 +5,15 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
 )
 
 // Attributes are not validated when they are stored. So a field is found if the text up to its end looks like JSON, whatever follows.
 
 // findField returns the first top-level field with the given name. ok is false if there is none, or if it is not a valid operand.
-func findField(attributes, name string) (field operand, ok bool) {
-	r := reader{attributes}
+func findField(attributes, name string, m module.Meter) (field operand, ok bool) {
+	r := reader{attributes, m}
 	for more := r.punctuation("{"); more; more = r.punctuation(",") {
 		if r.peek(0) != '"' {
 			break
@@ -82,7 +84,7 @@ func (r *reader) scalar() (o operand, ok bool) {
 	if strings.Trim(word, "0123456789+-.eE") != "" {
 		return operand{}, false
 	}
-	return parseNumber(word)
+	return r.parseNumber(word)
 }
 
 func isInWord(c byte) bool { return isName(c) || c == '+' || c == '.' }
@@ -119,7 +121,7 @@ func unescape(text string) string {
 		return text
 	}
 	decoded := make([]byte, 0, len(text))
-	for r := (reader{text}); r.rest != ""; {
+	for r := (reader{rest: text}); r.rest != ""; {
 		if c, ok := r.codePoint(); ok {
 			decoded = utf8.AppendRune(decoded, c)
 			continue

@@ -47,7 +47,7 @@ func (f *Filter) Matches(attributes string) bool {
 			f.stack = append(f.stack, t.operand)
 		case selector:
 			f.spendText(attributes)
-			field, ok := findField(attributes, t.text)
+			field, ok := findField(attributes, t.text, f.meter)
 			if !ok {
 				return false
 			}
@@ -135,7 +135,7 @@ func (f *Filter) contains(whole, part operand) (found bool) {
 		return slices.ContainsFunc(whole.items, matches)
 	case arrayKind:
 		f.spendText(whole.text)
-		r := reader{whole.text}
+		r := reader{whole.text, f.meter}
 		r.array(func(item operand) { found = found || matches(item) })
 		return found
 	case textKind:
@@ -150,7 +150,7 @@ func (f *Filter) number(o operand) float64 {
 	if o.kind != textKind || len(o.text) > maxDigits {
 		return o.number
 	}
-	f.spendText(o.text)
+	f.meter.Spend(workOfNumber(o.text))
 	if x, ok := number.ParseFloat([]byte(o.text)); ok {
 		return x
 	}

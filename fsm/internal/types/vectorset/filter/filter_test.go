@@ -70,6 +70,18 @@ func TestWorkGrowsWithAttributes(t *testing.T) {
 	}
 }
 
+func TestSlowNumbersCount(t *testing.T) {
+	const slow = "2.4703282292062327208e-324"
+	for expression, attributes := range map[string]string{".a": `{"a":[` + slow + `]}`, ".a > 0": `{"a":"` + slow + `"}`, slow: "{}"} {
+		var work module.Tally
+		f, _ := Compile(expression, &work)
+		f.Matches(attributes)
+		if work < 2000 {
+			t.Errorf("%s on %s takes %d units", expression, attributes, work)
+		}
+	}
+}
+
 // FuzzFilter: nothing panics, and strings are decoded as package json decodes them.
 func FuzzFilter(f *testing.F) {
 	f.Add(`.year % 7 in [1, "2"] or !('x' in .tags) and .title`, movie)
@@ -79,7 +91,7 @@ func FuzzFilter(f *testing.F) {
 		}
 		want := strings.ToValidUTF8(attributes, "")
 		encoded, _ := json.Marshal(map[string]string{"a": want})
-		if got, ok := findField(string(encoded), "a"); !ok || got.text != want {
+		if got, ok := findField(string(encoded), "a", new(module.Tally)); !ok || got.text != want {
 			t.Errorf("%s is decoded as %q", encoded, got.text)
 		}
 	})

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
 )
 
 // An operator says what a token is.
@@ -49,7 +51,10 @@ var spellings = []struct {
 }
 
 // A reader consumes text from the front. It reads both expressions and attributes (attributes.go).
-type reader struct{ rest string }
+type reader struct {
+	rest  string
+	meter module.Meter // counts the work of parsing numbers
+}
 
 // take consumes prefix, and reports whether it was there.
 func (r *reader) take(prefix string) (found bool) {
@@ -143,7 +148,7 @@ func (r *reader) constant() (o operand, ok bool) {
 		c := r.peek(n)
 		signsExponent := (c == '-' || c == '+') && r.peek(n-1)|0x20 == 'e'
 		if !isDigit(c) && c != '.' && c|0x20 != 'e' && !signsExponent {
-			return parseNumber(r.next(n))
+			return r.parseNumber(r.next(n))
 		}
 	}
 }
@@ -182,10 +187,25 @@ func (r *reader) list() (o operand, ok bool) {
 }
 
 // parseNumber parses a decimal number. A number that is too large becomes infinite.
-func parseNumber(text string) (o operand, ok bool) {
+func (r *reader) parseNumber(text string) (o operand, ok bool) {
 	if len(text) > maxDigits {
 		return operand{}, false
 	}
+	r.meter.Spend(workOfNumber(text))
 	x, err := strconv.ParseFloat(text, 64)
 	return operand{number: x}, err == nil || errors.Is(err, strconv.ErrRange)
+}
+
+// workOfNumber returns the work of parsing a number. With many digits or an extreme exponent, strconv falls back to arithmetic on long
+// decimals.
+func workOfNumber(text string) int64 {
+	const workUsual, longestUsual, workDigit, workExponent = 4, 24, 8, 3000
+	work := int64(workUsual)
+	if len(text) > longestUsual {
+		work += workDigit * int64(len(text))
+	}
+	if e := strings.IndexAny(text, "eE"); e >= 0 && len(strings.TrimLeft(text[e+1:], "+-")) > 2 {
+		work += workExponent
+	}
+	return work
 }

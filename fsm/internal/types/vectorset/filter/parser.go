@@ -35,7 +35,7 @@ func Compile(expression string, m module.Meter) (*Filter, error) {
 		return nil, errLimit(MaxBytes, "bytes")
 	}
 	m.Spend(workStep * int64(len(expression)))
-	r := reader{expression}
+	r := reader{expression, m}
 	tokens, ok := r.tokens()
 	if !ok && r.rest != "" {
 		return nil, errSyntax(r.rest)
