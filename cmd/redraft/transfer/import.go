@@ -148,7 +148,7 @@ func (im *importer) firstPass(ctx context.Context, hasKeys bool) error {
 	if _, err := im.copyLibraries(ctx); err != nil { // first, so that a bad library fails the import early
 		return err
 	}
-	if err := im.copyIndexes(ctx); err != nil {
+	if err := im.copyIndexes(ctx, false); err != nil {
 		return err
 	}
 	if hasKeys {
@@ -292,7 +292,7 @@ func (im *importer) lastPass(ctx context.Context) (Summary, error) {
 	}
 	libraries, err := im.copyLibraries(ctx)
 	if err == nil {
-		err = im.copyIndexes(ctx)
+		err = im.copyIndexes(ctx, true)
 	}
 	if err != nil {
 		return Summary{}, err

@@ -18,6 +18,14 @@ type index struct {
 	hidden       []string // options that the index may have, but that its server does not show
 }
 
+// dropCommand returns the command that drops the index, and keeps its keys.
+func (x index) dropCommand() command {
+	if x.Temporary {
+		return command{"FT.DROP", x.Name, "KEEPDOCS"}
+	}
+	return command{"FT.DROPINDEX", x.Name}
+}
+
 // indexSet maps names to indexes.
 type indexSet map[string]index
 
@@ -131,13 +139,18 @@ func (set indexSet) sorted() []index {
 
 // copyIndexes makes the target's indexes match the source's. Unless ImportOptions.Overwrite is set, the indexes that the target had at the
 // first call stay as they are: the user created them as substitutes for indexes of the source.
-func (im *importer) copyIndexes(ctx context.Context) error {
+//
+// Temporary indexes are copied only in the last pass. Until then nobody queries the target, so they would expire and delete their keys.
+func (im *importer) copyIndexes(ctx context.Context, lastPass bool) error {
 	from, to, err := im.indexes(ctx)
 	if err != nil {
 		return err
 	}
 	if im.keptIndexes == nil {
 		im.keptIndexes = maps.Clone(to)
+	}
+	if !lastPass {
+		maps.DeleteFunc(from, func(_ string, x index) bool { return x.Temporary })
 	}
 	var removals []command // sent before anything is created, because an alias may have moved to another index
 	for _, old := range to.sorted() {
@@ -150,7 +163,7 @@ func (im *importer) copyIndexes(ctx context.Context) error {
 			im.progress.say("warning: redraft cannot build %v, and keeps the index that it has", x)
 			delete(from, old.Name)
 		case !wanted || !x.sameDefinition(old):
-			removals = append(removals, command{"FT.DROPINDEX", old.Name})
+			removals = append(removals, old.dropCommand())
 			delete(to, old.Name)
 		case !x.hidesAliases:
 			for _, alias := range without(old.Aliases, x.Aliases) {

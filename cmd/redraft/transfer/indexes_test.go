@@ -45,7 +45,7 @@ func TestNothingOfAnIndexIsLostSilently(t *testing.T) {
 		if c.copied {
 			s.target = withIndex(t, c.field, nil)
 		}
-		err := (&importer{sides: s, keptIndexes: indexSet{}}).copyIndexes(t.Context())
+		err := (&importer{sides: s, keptIndexes: indexSet{}}).copyIndexes(t.Context(), true)
 		if got := fmt.Sprint(&out, err); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s", c, got)
 		}

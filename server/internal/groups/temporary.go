@@ -32,7 +32,8 @@ const (
 
 // Check starts the work if there are temporary indexes. The server's tick calls it.
 func (e *IndexExpirer) Check() {
-	if e.copy.Machine.TemporaryIndexes().Exist() {
+	started := e.copy.node.Cluster() != nil // a node may load a file with indexes before it has a cluster
+	if started && e.copy.Machine.TemporaryIndexes().Exist() {
 		e.copy.node.StartTask(&e.running, e.run)
 	}
 }

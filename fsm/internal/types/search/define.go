@@ -100,6 +100,7 @@ func createCommand(ctx *call.Context) {
 		ctx.Out.Error(err.Error())
 	case len(indexes.All()) >= catalog.MaxIndexes:
 		ctx.Out.Error(errTooMany("indexes"))
+	case def.MaxIdle > 0 && !permitted(ctx, def, command.Delete): // the index will delete its keys
 	case permitted(ctx, def, command.Access):
 		ctx.NeedRoom(def.Bytes() + index.EmptyBytes(def))
 		indexes.Create(def, ctx.Now)

@@ -115,17 +115,18 @@ func drop(ctx *call.Context, keys fate) {
 		return
 	}
 	// Another server sends separate commands for the keys of a temporary index.
-	ownsKeys := x.IsTemporary() && keys != kept && !ctx.State.Foreign && !ctx.State.Guarded
+	ownsKeys := x.IsTemporary() && keys != kept && !ctx.State.Foreign
 	switch {
 	case keys == unknownFate || (keys == deletedIfTemporary && ctx.State.Level < call.LevelProduction):
 		ctx.Out.Error(errArgument)
 		return
-	case keys.visitsGroups() && ctx.State.Guarded && isNested(ctx):
+	case (keys.visitsGroups() || ownsKeys) && ctx.State.Guarded && isNested(ctx):
 		ctx.Out.Error(errNestedDelete)
 		return
 	case keys.visitsGroups() && ctx.State.Guarded:
 		ctx.Out.Error(ErrChanging)
 		return
+	case ctx.State.Guarded: // the server has had the groups delete the keys, if that was due
 	case keys != deleted && !ownsKeys:
 	case ctx.State.Foreign && x.Building():
 		// The other server has already deleted the keys, and its replication stream cannot wait for the build to finish.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/internal/machinetest"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -103,4 +104,14 @@ func TestTemporaryIndexStaysWhileKeysDoNotExpire(t *testing.T) {
 	l.Config("import-mode", "no")
 	expire(l)
 	l.Says(`"i"`, "FT._LIST")
+}
+
+func TestTemporaryIndexNeedsWriteAccess(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLatestLog(t)
+	create := machinetest.Args(strings.Fields("FT.CREATE i PREFIX 1 doc: TEMPORARY 1 SCHEMA t TEXT"))
+	for _, c := range [][2]string{{"%R~doc:*", "NOPERM"}, {"~doc:*", "OK"}} {
+		l.Apply(nil, fsm.SetUser("u", []string{"on", "+@search", c[0]}))
+		l.Expect(c[1], logitem.Header{User: "u"}.Append(nil, create))
+	}
 }

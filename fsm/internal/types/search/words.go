@@ -83,7 +83,7 @@ func synUpdateCommand(ctx *call.Context) {
 	if command.IsWord(terms[0], "SKIPINITIALSCAN") {
 		terms = terms[1:]
 	}
-	words, ok := readWords(ctx, ctx.Args[2], terms, def.Tokenizer.Term)
+	words, ok := readWords(ctx, ctx.Args[2], terms, func(word string) string { return def.Language.Spelling(def.Tokenizer.Term(word)) })
 	if !ok || !makeRoom(ctx, def.Synonyms.Groups(), group, words, 2) {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/snapshot"
@@ -127,6 +128,33 @@ func testModulesImport(t *harness.T) {
 	t.ExpectRun(1, compare, `"filter": the value differs`, `"doc:1": the value differs`, `"docs": the aliases differ`, `"extra": only in redraft`)
 	t.ExpectRun(0, "import --overwrite --from "+from.URL()+" -p "+to.Port(), `created the search index "own"`)
 	t.ExpectRun(0, compare, "equal: 4 keys")
+}
+
+// TestTemporaryIndexKeepsItsKeys: neither an import nor a restore lets a temporary index delete its keys early.
+func TestTemporaryIndexKeepsItsKeys(t *testing.T) {
+	harness.Simulated(t, testTemporaryIndexKeepsItsKeys)
+}
+
+func testTemporaryIndexKeepsItsKeys(t *harness.T) {
+	const create = "FT.CREATE i TEMPORARY 20 SCHEMA t TEXT"
+	from := t.NewNode("from").Start().Ready()
+	to := t.NewNode("to").Start().Ready()
+	from.MustAll(create, "HSET doc t word")
+	running := harness.StartImport(t, from.URL(), to)
+	for range 3 {
+		time.Sleep(10 * time.Second)
+		from.MustAll("FT.SYNUPDATE i group word term")
+	}
+	running.EndImport(syscall.SIGINT, 0)
+	to.Talk()("FT.SEARCH i term NOCONTENT", "[1 doc]")
+
+	from.MustAll("FT.SYNUPDATE i group name")
+	t.ExpectRun(0, "import --overwrite --from "+from.URL()+" -p "+to.Port(), `created the search index "i"`)
+	to.Talk()("FT.SEARCH i name NOCONTENT", "[1 doc]")
+
+	file := filepath.Join(t.TempDir(), "backup.rdb")
+	t.MustRun("backup", "-p", to.Port(), file)
+	t.NewNode("restored", "--restore", file).Start().Ready().Talk()("FT.SEARCH i name NOCONTENT", "[1 doc]")
 }
 
 func TestModulesInConsole(t *testing.T) { harness.Simulated(t, testModulesInConsole) }

@@ -73,6 +73,7 @@ func TestTemporaryIndex(t *testing.T) {
 
 		for _, drop := range []string{"FT.DROPINDEX i", "FT.DROP i"} {
 			c.Nodes[0].MustAll(create, "HSET doc:1 n 1", "HSET doc:2 n 1", "HSET doc:3 n 1", "HSET doc:4 n 1")
+			c.Nodes[2].ExpectError("not supported in transactions and scripts", "EVAL", "return redis.call(ARGV[1], 'i')", "0", strings.Fields(drop)[0])
 			expectAnswer(t, c.Nodes[3], drop, "OK")
 			expectAnswer(t, c.Nodes[1], "KEYS *", "[other]")
 		}

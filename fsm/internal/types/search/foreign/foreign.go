@@ -17,10 +17,11 @@ import (
 
 // An Index is the definition of an index, with its aliases.
 type Index struct {
-	Name    string
-	Args    []string // the arguments after the name in FT.CREATE; equal definitions have equal arguments
-	Aliases []string // sorted
-	Problem error    // why redraft cannot build the index; if set, Args is nil
+	Name      string
+	Args      []string // the arguments after the name in FT.CREATE; equal definitions have equal arguments
+	Aliases   []string // sorted
+	Temporary bool     // the index deletes its keys when it expires or is dropped
+	Problem   error    // why redraft cannot build the index; if set, Args is nil
 
 	synonyms lexicon.Lists // the words of each group
 }
@@ -41,6 +42,7 @@ func Of(def *schema.Definition, aliases []string) Index {
 	scanning := *def
 	scanning.SkipInitialScan = false
 	x := Index{Name: def.Name, Aliases: slices.Sorted(slices.Values(aliases)), synonyms: def.Synonyms.Groups()}
+	x.Temporary = def.MaxIdle > 0
 	for _, arg := range scanning.Args()[1:] {
 		x.Args = append(x.Args, string(arg))
 	}

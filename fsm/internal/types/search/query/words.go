@@ -94,7 +94,7 @@ func (p *parser) requireIndexEmpty(fields []*schema.Field) {
 }
 
 func (p *parser) patternNode(pattern text.Pattern) *Node {
-	pattern.Text = text.Lower(pattern.Text)
+	pattern.Text = p.query.language.Spelling(text.Lower(pattern.Text))
 	n := p.wordsNode()
 	if !p.addPattern(n, pattern) {
 		return newNode(Nothing)

@@ -146,8 +146,7 @@ func (s *spelling) check(ctx *call.Context, t Target, term string, fields []*sch
 	s.words = append(s.words, w)
 	exact := s.queryFor(query.Node{Op: query.Words, Fields: fields, Terms: []string{term}})
 	hits, _, err := t.Index.Search(ctx, exact, index.SearchOptions{})
-	s.search.budget.Spend(call.WorkKey * int64(len(s.excluded)))
-	w.known = len(hits) > 0 || slices.ContainsFunc(s.excluded, func(name string) bool { return t.Dictionaries.Has(name, term) })
+	w.known = len(hits) > 0 || s.isExcluded(term, t.Dictionaries)
 	if w.known || err != nil {
 		return err
 	}
@@ -173,6 +172,20 @@ func (s *spelling) check(ctx *call.Context, t Target, term string, fields []*sch
 		}
 	}
 	return stored.err
+}
+
+// isExcluded reports whether an excluded dictionary has a term, in any case.
+func (s *spelling) isExcluded(term string, dictionaries lexicon.Lists) bool {
+	for _, name := range s.excluded {
+		s.search.budget.Spend(call.WorkKey)
+		for word := range dictionaries.Words(name) {
+			s.search.budget.Spend(call.WorkVisit + int64(len(word)/call.DigitsPerUnit))
+			if text.Lower(word) == term {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // suggestIncluded suggests the words of the included dictionaries that match a pattern.

@@ -11,6 +11,14 @@ import (
 // WorkSegment is the work per byte of splitting a Chinese text into words, in the units of package call.
 const WorkSegment = 15
 
+// Spelling returns a term or a pattern with the characters that an index of the language stores: for Chinese, the simplified ones.
+func (l Language) Spelling(term string) string {
+	if l == Chinese {
+		return chinese.Simplify(term)
+	}
+	return term
+}
+
 // segment returns the words of a Chinese text. As in Redis, line breaks and Chinese punctuation always separate its words, and an escaped
 // character joins the words on both of its sides.
 func segment(s string) iter.Seq[Word] {

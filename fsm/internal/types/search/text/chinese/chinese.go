@@ -139,3 +139,19 @@ func (w window) best(start chunk) chunk {
 func (c chunk) beats(other chunk) bool {
 	return cmp.Or(c.characters-other.characters, other.words-c.words, other.squares-c.squares, other.rarity-c.rarity) > 0
 }
+
+// Simplify returns s with its traditional characters replaced by simplified ones.
+func Simplify(s string) string {
+	d := sharedDictionary()
+	simplified := make([]byte, 0, len(s))
+	for s != "" {
+		r, size := utf8.DecodeRuneInString(s)
+		if IsCharacter(r) {
+			simplified = utf8.AppendRune(simplified, d.simplify(r))
+		} else {
+			simplified = append(simplified, s[:size]...)
+		}
+		s = s[size:]
+	}
+	return string(simplified)
+}
