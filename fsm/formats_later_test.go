@@ -18,7 +18,7 @@ import (
 // The bytes in this file are written by hand, for versions whose servers were not at hand.
 
 const (
-	moduleID    = "\x81\x4d\x20\xc1\xf9\x36\x0f\x10\x03" // TSDB-TYPE, version 3
+	moduleID    = "\x81\x82\xb6\xa9\x85\xd6\xad\x68\x03" // graphdata, version 3
 	moduleParts = "\x01\x05\x02\x40\x80\x03" + "4444" + "\x04" + "88888888" + "\x05\x01s\x05\xc1\x01\x02\x05\xc3\x02\x01\x00a\x00"
 	keyMetadata = "\xf3\x02" + "cls1" + moduleParts + "cls2\x00"
 	later       = 4102444800000 // a deadline
@@ -170,7 +170,7 @@ func TestFormatsLater(t *testing.T) {
 // unsupportedValues has the text of the error in the field want. The last ones cannot be skipped.
 func unsupportedValues() (skippable, unknown []laterValue) {
 	return []laterValue{
-		{"module", 9, "\xfc" + rdbTime(later), "\x07" + moduleID + moduleParts, "a value of the module type TSDB-TYPE (type 7)"},
+		{"module", 9, "\xfc" + rdbTime(later), "\x07" + moduleID + moduleParts, "a value of the module type graphdata (type 7)"},
 		{"array", 14, "", "\x1c\x04\x01\x09\x00\x00\x01s\x01\x01" + rdbTime(1) + "\x02\x02" + rdbTime(2) + "\x07\x03\x01t", "an array (type 28)"},
 		{"bitmap", 17, "", "\x21\x10\x03abc", "a compressed bitmap (type 33)"},
 		{"small set", 17, "", "\x22" + rdbTime(5) + rdbPack("a 5"), "a set with deadlines of members (type 34)"},
@@ -178,7 +178,7 @@ func unsupportedValues() (skippable, unknown []laterValue) {
 		{"rate limiter", 17, "", "\x24" + rdbLong(later), "a rate limiter (type 36)"},
 		{"path hash", 81, "", "\x17\x02\x01p\x01\x01f\x01v\x01q\x00", "a path hash (type 23)"},
 	}, []laterValue{
-		{"early module", 8, "", "\x06" + moduleID + "\x05", "a value of the module type TSDB-TYPE (type 6)"},
+		{"early module", 8, "", "\x06" + moduleID + "\x05", "a value of the module type graphdata (type 6)"},
 		{"Valkey's set", 82, "", "\x18\x01\x01a" + rdbTime(-1), "a set with deadlines of members (type 24)"},
 	}
 }

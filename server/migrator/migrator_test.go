@@ -205,8 +205,8 @@ func TestEmptyValuesAreLeftOut(t *testing.T) {
 func TestUnknownCommandStopsTheMigration(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, Settings{})
-	r.streaming(0).say(resp("INCR n", "MULTI", "INCR n", "TS.ADD k $ 1", "EXEC", "INCR n"))
-	r.expectStop(`unknown command "TS.ADD"`)
+	r.streaming(0).say(resp("INCR n", "MULTI", "INCR n", "GRAPH.QUERY k $ 1", "EXEC", "INCR n"))
+	r.expectStop(`unknown command "GRAPH.QUERY"`)
 	r.expect(0, "GET n", `"1"`)
 	r.follow()
 	r.streaming(2)

@@ -88,9 +88,9 @@ func TestLoadUnsupported(t *testing.T) {
 	t.Parallel()
 	const k, end = "\x00\x01k\x01v", "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
 	for _, c := range []struct{ file, command, want string }{
-		{"REDIS0010\x07\x04temp\x81\x4d\x20\xc1\xf9\x36\x0f\x10\x03\x02\x05\x00" + k, "PING", `at byte 9: key "temp"`},
+		{"REDIS0010\x07\x04temp\x81\x82\xb6\xa9\x85\xd6\xad\x68\x03\x02\x05\x00" + k, "PING", `at byte 9: key "temp"`},
 		{"REDIS0010\xf5\x1e#!lua name=l\nwhile true do end" + k, "PING", "library of functions"},
-		{"REDIS0010" + k, "TS.ADD a b c", `unknown command "TS.ADD"`},
+		{"REDIS0010" + k, "GRAPH.QUERY a b c", `unknown command "GRAPH.QUERY"`},
 		{"REDIS0010" + k, "LPUSH k x", "WRONGTYPE"},
 		{"VALKEY080\xf2*1\r\n$6\r\nNOSUCH\r\n" + k, "PING", `unknown command "NOSUCH"`},
 	} {

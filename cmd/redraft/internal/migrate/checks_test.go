@@ -60,9 +60,9 @@ func TestDifferingSettings(t *testing.T) {
 	}
 	s := &survey{release: release{"redis", "6.2.14"}, nodeMemory: 1000,
 		oldConfig: fields{"hash-max-ziplist-entries": "64", "maxmemory": "950", "maxmemory-policy": "unheard-of", "databases": "4",
-			"notify-keyspace-events": "EKA", "requirepass": "secret"},
+			"notify-keyspace-events": "EKA", "requirepass": "secret", "bf-error-rate": "0.5"}, // a cluster of an earlier version lacks the last one
 		config: fields{"redis-version": "8.6", "hash-max-listpack-entries": "512", "maxmemory": "0", "databases": "16",
-			"notify-keyspace-events": "AKE"}}
+			"notify-keyspace-events": "AKE", "maxmemory-policy": "noeviction"}}
 	var got []string
 	for _, d := range differingSettings(s) {
 		got = append(got, d.name+map[bool]string{true: "=" + d.old, false: " stays"}[d.obstacle == ""])

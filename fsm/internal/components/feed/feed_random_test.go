@@ -3,6 +3,7 @@ package feed_test
 import (
 	"bytes"
 	"flag"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -209,16 +210,54 @@ func TestFeedBesideAMove(t *testing.T) {
 		fsm.ChangeFeedOf(v.Source.M).SetSink(&feeds[i])
 		v.Source.Config("changes-keep-bytes", "1gb")
 		follower, specs := newMirror(t), machinetest.CommandsWithKeys(v.Source.M)
-		// As in Redis, a listpack stores the score -0 as 0.
+		// As in Redis, a listpack stores the score -0 as 0. The source's limit changes, so the follower keeps all signs.
 		follower.Apply(nil, fsm.SetParameters(fsm.Setting{Name: "zset-max-listpack-entries", Value: "0"}))
 		follower.copyOf(v.Source.M)
 		for range testsize.Of(1000, 10_000) {
 			v.Disturb(rnd, specs)
 		}
 		follower.follow(machinetest.RecordsIn(t, feeds[i].Frames))
+		follower.forgetLostSigns(v.Source.M)
 		compareMirror(t, v.Source.M, follower.M)
 	}
 	if !bytes.Equal(feeds[0].Frames, feeds[1].Frames) {
 		t.Error("the feeds differ")
 	}
+}
+
+// forgetLostSigns changes the score -0 to 0 where the source has 0, because it has stored that member in a listpack.
+func (l mirror) forgetLostSigns(source *fsm.Machine) {
+	sourceZeros := zeroScores(source)
+	for m, negative := range zeroScores(l.M) {
+		if negativeAtSource, found := sourceZeros[m]; negative && found && !negativeAtSource {
+			for _, score := range []string{"1", "0"} { // ZADD takes -0 and 0 for the same score
+				l.run(&changefeed.Record{DB: m.db, Key: []byte(m.key)}, machinetest.Args([]string{"ZADD", m.key, score, m.name}))
+			}
+		}
+	}
+}
+
+type sortedSetMember struct {
+	db        int
+	key, name string
+}
+
+// zeroScores finds the members of sorted sets whose score is zero, and reports for each whether it is -0.
+func zeroScores(m *fsm.Machine) map[sortedSetMember]bool {
+	negative := map[sortedSetMember]bool{}
+	for number, db := range machinetest.Core(m).State().Databases {
+		db.Each(func(ref keyspace.Ref) {
+			if ref.Type() != keyspace.TypeZSet {
+				return
+			}
+			z := db.ZSetAt(ref)
+			z.Each(func(member value.Value, score float64) bool {
+				if score == 0 {
+					negative[sortedSetMember{number, string(db.Key(ref)), string(member.Bytes(nil))}] = math.Signbit(score)
+				}
+				return true
+			})
+		})
+	}
+	return negative
 }

@@ -348,8 +348,16 @@ func fillModule(l *machinetest.Log, spec *command.Spec) {
 			l.Ask("JSON.SET", key, "$", machinetest.DocumentOf(200))
 		case spec.Group == "bloom":
 			l.Ask("BF.RESERVE", key, "0.01", "3000")
-		case examples.Add != "" && l.Ask("EXISTS", key) == ":0\n":
+		case examples.Add != "" && !isLarge(l, key):
+			l.Ask("DEL", key)
 			l.CreateExample(examples, key, 200)
 		}
 	}
+}
+
+// isLarge reports whether a key exists, and needs several pages.
+func isLarge(l *machinetest.Log, key string) bool {
+	db := l.State().Databases[0]
+	ref, found := db.Find([]byte(key))
+	return found && db.Size(ref) > machinetest.SmallPage
 }

@@ -23,7 +23,7 @@ import (
 
 // taggedCommand returns a random invocation. tag returns the hash tag of each key.
 func taggedCommand(rnd *rand.Rand, spec *command.Spec, tag func() string) [][]byte {
-	return machinetest.RandomCall(rnd.IntN, spec, func(a *usage.Argument) []byte {
+	args := machinetest.RandomCall(rnd.IntN, spec, func(a *usage.Argument) []byte {
 		var arg []byte
 		if spec.Group == "stream" {
 			arg = machinetest.StreamArgument(rnd, spec, a)
@@ -40,6 +40,11 @@ func taggedCommand(rnd *rand.Rand, spec *command.Spec, tag func() string) [][]by
 		}
 		return arg
 	})
+	const newKey = "destination" // the examples of the types name this key themselves
+	if i := slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == newKey }); i >= 0 {
+		args[i] = fmt.Appendf(nil, "{%s}%s", tag(), newKey)
+	}
+	return args
 }
 
 // exactly describes the keys of a slot with all that a snapshot has of them.

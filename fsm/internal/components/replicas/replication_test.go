@@ -100,7 +100,7 @@ func TestCommandsSentAsKeys(t *testing.T) {
 		}
 	}
 	slices.Sort(got)
-	want := "ft.dropindex function|restore georadius georadiusbymember geosearchstore pfdebug restore restore-asking sort " +
+	want := "ft.drop ft.dropindex function|restore georadius georadiusbymember geosearchstore pfdebug restore restore-asking sort " +
 		"zdiffstore zinterstore zrangestore zunionstore"
 	if strings.Join(got, " ") != want {
 		t.Errorf("got %s, want %s", got, want)

@@ -207,13 +207,13 @@ func TestForeignForms(t *testing.T) {
 func TestForeignCommandsThatAreRefused(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"TS.ADD k * 1":    `unknown command "TS.ADD"`,
-		"XGROUP RENAME x": `unknown command "XGROUP" "RENAME"`,
-		"redraft-level 9": `unknown command "redraft-level"`,
-		"SET k":           `"set" with 1 arguments`,
-		"SELECT 16":       "only 16 databases",
-		"SELECT -1":       "not the number of a database",
-		"EVALSHA 12 0":    `"evalsha" with the first argument "12" has failed: NOSCRIPT`,
+		"GRAPH.QUERY k * 1": `unknown command "GRAPH.QUERY"`,
+		"XGROUP RENAME x":   `unknown command "XGROUP" "RENAME"`,
+		"redraft-level 9":   `unknown command "redraft-level"`,
+		"SET k":             `"set" with 1 arguments`,
+		"SELECT 16":         "only 16 databases",
+		"SELECT -1":         "not the number of a database",
+		"EVALSHA 12 0":      `"evalsha" with the first argument "12" has failed: NOSCRIPT`,
 	} {
 		if err := fsm.New().RunForeign(new(fsm.ForeignStream), 1, machinetest.Args(strings.Fields(line))); err == nil ||
 			!strings.Contains(err.Error(), want) {
