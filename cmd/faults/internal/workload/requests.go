@@ -14,6 +14,7 @@ import (
 type request struct {
 	wrapper  string     // MULTI, EVAL or EVAL_RO; empty for a single command
 	commands [][]string // either all keys have the same hash tag, or no key has one
+	strict   bool       // the script fails with the first error of a command, instead of returning it among the replies
 }
 
 // eachCommand is a script that runs each argument as a command, and returns all replies.
@@ -76,7 +77,11 @@ func (r request) wire() [][]string {
 	for _, words := range r.commands {
 		keys, lines = append(keys, words[1]), append(lines, strings.Join(words, " "))
 	}
-	return [][]string{slices.Concat([]string{r.wrapper, eachCommand, strconv.Itoa(len(keys))}, keys, lines)}
+	script := eachCommand
+	if r.strict {
+		script = strings.Replace(script, "redis.pcall", "redis.call", 1)
+	}
+	return [][]string{slices.Concat([]string{r.wrapper, script, strconv.Itoa(len(keys))}, keys, lines)}
 }
 
 // receive calls next to read the request's replies. It returns one reply per command, or a single error for the whole request.

@@ -49,7 +49,7 @@ func (t *Types) Prepare(l *Load) error {
 		for _, words := range g.creation() {
 			deletions = append(deletions, []string{"DEL", words[1]})
 		}
-		script := request{wrapper: "EVAL", commands: append(deletions, g.creation()...)}
+		script := request{wrapper: "EVAL", commands: append(deletions, g.creation()...), strict: true}
 		if _, err := l.cluster.Ask(script.wire()[0]...); err != nil {
 			return err
 		}
@@ -92,7 +92,7 @@ func (t *Types) mayRemove(g ledger, item int) bool {
 func (t *Types) send(c *crossClient, g ledger, item int, commands [][]string) {
 	r := crossRequest{commands: commands, multi: true}
 	if c.chance(25) {
-		r = crossRequest{commands: request{wrapper: "EVAL", commands: commands}.wire()}
+		r = crossRequest{commands: request{wrapper: "EVAL", commands: commands, strict: true}.wire()}
 	}
 	attempt := change{called: c.load.now(), outcome: history.Unknown}
 	t.record(g, item, attempt)
