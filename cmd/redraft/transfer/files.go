@@ -18,6 +18,10 @@ type fileSource struct {
 	paths []string
 	open  func(ctx context.Context, name string) (io.ReadCloser, error) // see AddOptions.Open
 	files []rdbFile
+
+	// survey sets these.
+	targetIsSharded bool
+	crossingLinks   map[link]bool // the links that the target cannot keep
 }
 
 // An rdbFile is an rdbkeys.File or an rdbkeys.Stream.
@@ -47,14 +51,24 @@ func (s *fileSource) survey(ctx context.Context) (contents, error) {
 		}
 		s.files = append(s.files, f)
 	}
+	groups, err := s.target.info(ctx, "groups")
+	if err != nil {
+		return contents{}, err
+	}
+	s.targetIsSharded = groups["groups_mode"] != ""
+	s.crossingLinks = map[link]bool{}
+
 	s.progress.begin("checking", 0)
 	defer s.progress.end()
 	counts := map[int]int64{}
 	c := contents{libraries: librarySet{}, indexes: indexSet{}}
 	for _, f := range s.files {
-		if err := s.check(ctx, f, counts, c); err != nil {
+		if err := s.check(ctx, f, counts, &c); err != nil {
 			return contents{}, fmt.Errorf("%w; nothing was written", err)
 		}
+	}
+	if err := s.skipLinks(); err != nil {
+		return contents{}, fmt.Errorf("%w; nothing was written", err)
 	}
 	for _, db := range slices.Sorted(maps.Keys(counts)) {
 		if err := s.checkDatabase(ctx, db); err != nil {
@@ -65,13 +79,14 @@ func (s *fileSource) survey(ctx context.Context) (contents, error) {
 	return c, nil
 }
 
-// check reads a whole file. It adds the selected keys to counts, by database, and the selected libraries and indexes to c.
-func (s *fileSource) check(ctx context.Context, f rdbFile, counts map[int]int64, c contents) error {
+// check reads a whole file. It adds the selected keys to counts, by database, and the selected libraries, indexes and dictionaries to c.
+func (s *fileSource) check(ctx context.Context, f rdbFile, counts map[int]int64, c *contents) error {
 	return f.Read(ctx, rdbkeys.Visitor{
 		Key: func(k rdbkeys.Key) error {
 			s.progress.visited(1)
 			if s.selection.hasKey(k.DB, k.Name) {
 				counts[k.DB]++
+				s.noteLinks(k)
 			}
 			return nil
 		},
@@ -130,6 +145,7 @@ func (s *fileSource) addKeys(ctx context.Context) error {
 			if duplicate {
 				return nil
 			}
+			k.KeepLinks(func(other string) bool { return s.mayLink(k, other) })
 			payload := k.Payload(s.now())
 			if payload == nil {
 				s.expired.Add(1)

@@ -104,6 +104,17 @@ type Key struct {
 	scratch *keyspace.Database // has only this key
 }
 
+// Links returns the other keys that the value names, such as the destinations of a time series' rules.
+func (k Key) Links() []string {
+	ref, _ := k.scratch.Find(k.Name)
+	return k.scratch.LinksAt(ref)
+}
+
+// KeepLinks drops the links of the value for which keep returns false.
+func (k Key) KeepLinks(keep func(other string) bool) {
+	k.scratch.Relink(k.Name, func(other string) (string, bool) { return other, keep(other) })
+}
+
 // Payload returns the value as DUMP does, without the fields that have expired at the time now (in ms since the epoch). It returns nil if
 // the key has expired, or all its fields have.
 func (k Key) Payload(now int64) []byte {

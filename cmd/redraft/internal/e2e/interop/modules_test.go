@@ -72,6 +72,7 @@ func TestModulesInBackups(t *testing.T) { harness.Simulated(t, testModulesInBack
 func testModulesInBackups(t *harness.T) {
 	c := t.StartUnspread(3)
 	from := fillModules(c.Running()[0])
+	from.MustAll("FT.DICTADD brands acme")
 	for _, name := range []string{"whole", "spread"} {
 		if name == "spread" {
 			c.Spread()
@@ -83,6 +84,7 @@ func testModulesInBackups(t *harness.T) {
 		to.MustAll("FLUSHALL")
 		t.ExpectRun(0, "import -p "+to.Port()+" "+file, " 3 keys restored", `created the search index "docs"`)
 		expectModules(to)
+		to.Talk()("FT.DICTDUMP brands", "[acme]")
 	}
 	from.MustAll("FLUSHDB") // this does not reach group 0
 	from.AwaitOutput("was applied in entry", len(c.Groups())-1)
@@ -90,6 +92,7 @@ func testModulesInBackups(t *harness.T) {
 	t.MustRun("export", "--before-flush", "last", "--dir", from.Dir(), file)
 	t.MustRun("import", "--keep-existing", "--db", "0", "-p", from.Port(), file)
 	expectModules(from)
+	from.Talk()("FT.DICTDUMP brands", "[acme]")
 }
 
 func TestModulesAfterUndo(t *testing.T) { harness.Simulated(t, testModulesAfterUndo) }

@@ -155,6 +155,14 @@ func testRulesAcrossSlots(t *harness.T) {
 	t.ExpectRun(1, importing, `the compaction rule to "elsewhere"`, "--skip-unsupported")
 	t.ExpectRun(0, importing+" --skip-unsupported", `skipped the compaction rule to "elsewhere"`)
 	expectTypes(to)
+
+	file := filepath.Join(t.TempDir(), "backup.rdb")
+	t.MustRun("backup", "-p", from.Port(), file)
+	to.MustAll("FLUSHALL")
+	const rule = `the compaction rule between "elsewhere" and "{t}raw"`
+	t.ExpectRun(1, "import -p "+to.Port()+" "+file, rule, "--skip-unsupported", "nothing was written")
+	t.ExpectRun(0, "import --skip-unsupported -p "+to.Port()+" "+file, "skipped "+rule)
+	expectTypes(to)
 }
 
 // TestVectorSetsImport imports from Redis, whose graph differs from ours, and whose counters show the writes that have no events.
