@@ -191,10 +191,16 @@ func zeros(names ...string) *report {
 	return &r
 }
 
-// writeArguments writes the arguments of FT.CREATE after the name. Redis has no such item, and hides some options.
+// writeArguments writes the arguments of FT.CREATE after the name. Redis has no such item, and hides some options. They spell
+// out the analysis, so that they give the same index in a cluster with any defaults.
 func (n *info) writeArguments(out reply.Sink) {
-	args := n.def.Args()[1:]
-	out.Array(len(args))
+	def := *n.def
+	def.Analysis = schema.RedisAnalysis() // so that Args leaves it out
+	analysis, args := n.def.Analysis.Options(), def.Args()[1:]
+	out.Array(len(analysis) + len(args))
+	for _, word := range analysis {
+		out.Text(word)
+	}
 	for _, arg := range args {
 		out.Bulk(arg)
 	}
