@@ -52,6 +52,9 @@ func (rf *Raft) raftGroupCommands() []*command.Spec {
 		spec.Level = fsm.LevelGroups
 		spec.Complexity = perGroup
 	}
+	specs = append(specs, &command.Spec{Name: "checkspread", Summary: "Return the error that RAFT SPREAD would return, or OK, and change nothing",
+		Complexity: "O(N) where N is the number of compaction rules", Level: fsm.LevelGroups, Flags: change,
+		Handler: session.Handler(rf.raftCheckSpread)})
 	return append(specs, rf.raftSalvageCommands()...)
 }
 
@@ -101,12 +104,21 @@ func awaitCurrentMap(caller session.Caller) string {
 }
 
 func (rf *Raft) raftSpread(caller session.Caller, _ [][]byte, out reply.Sink) {
-	rf.replan(caller, out, func(*clustermap.Map) ([]clustermap.Step, string) {
-		if err := rf.Groups.Controller.Load().CheckSpread(); err != nil {
-			return nil, "ERR " + err.Error()
-		}
-		return []clustermap.Step{{SetMode: new(clustermap.Spread)}, {SetBalancing: new(true)}}, ""
+	rf.replan(caller, out, rf.planSpread)
+}
+
+func (rf *Raft) raftCheckSpread(caller session.Caller, _ [][]byte, out reply.Sink) {
+	rf.replan(caller, out, func(m *clustermap.Map) ([]clustermap.Step, string) {
+		_, problem := rf.planSpread(m)
+		return nil, problem
 	})
+}
+
+func (rf *Raft) planSpread(*clustermap.Map) (steps []clustermap.Step, problem string) {
+	if err := rf.Groups.Controller.Load().CheckSpread(); err != nil {
+		return nil, "ERR " + err.Error()
+	}
+	return []clustermap.Step{{SetMode: new(clustermap.Spread)}, {SetBalancing: new(true)}}, ""
 }
 
 func (rf *Raft) raftGather(caller session.Caller, _ [][]byte, out reply.Sink) {

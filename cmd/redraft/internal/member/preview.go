@@ -28,7 +28,23 @@ func (o *Operator) PreviewSpread(ctx context.Context) (string, error) {
 	if o.cluster.Mode != overview.Spread {
 		lines = slices.Concat(lines, []string{""}, failureReport(o.cluster))
 	}
+	if report := o.refusalReport(ctx); report != "" {
+		lines = append(lines, "", report)
+	}
 	return strings.Join(append(lines, "", "Nothing was changed."), "\n"), nil
+}
+
+// refusalReport says why the cluster would reject Spread, or why that is not known. It returns an empty string if there is no obstacle.
+func (o *Operator) refusalReport(ctx context.Context) string {
+	_, err := o.contacts.do(ctx, o.contacts.addrs[0], "RAFT", "CHECKSPREAD")
+	code, text := splitReply(err)
+	switch {
+	case err == nil, code == "ERR" && strings.HasPrefix(text, "unknown subcommand"): // an earlier version cannot tell
+		return ""
+	case code == "ERR":
+		return "The cluster would reject `redraft spread` now: " + text
+	}
+	return "It is not known whether the cluster would accept `redraft spread`: " + overview.Printable(err.Error())
 }
 
 // planOf describes the groups that Spread aims for. The cluster chooses their members and their slots only when it makes each step.

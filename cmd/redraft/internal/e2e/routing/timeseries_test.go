@@ -14,7 +14,8 @@ func TestTimeSeriesAtEveryNode(t *testing.T) {
 		p := c.Nodes[0]
 		p.MustAll("TS.CREATE {s}", "TS.CREATE sums", "TS.CREATERULE {s} sums AGGREGATION sum 10", "TS.ADD {s} 1 5")
 		c.Nodes[1].ExpectError(`"{s}" -> "sums"`, "RAFT", "SPREAD")
-		p.MustAll("RENAME sums {s}:sums")
+		t.ExpectRun(0, "spread --dry-run -p "+p.Port(), "would reject", `"{s}" -> "sums"`)
+		p.MustAll("RENAME sums {s}:sums", "RAFT CHECKSPREAD")
 		c.Spread()
 
 		// The series are in different groups.
