@@ -23,8 +23,8 @@ func TestSharedConn(t *testing.T) {
 	both := [][]string{{"INCR", "k"}, {"GET", "k"}}
 	var running sync.WaitGroup
 	for id, pipeline := range [][]request{
-		{{"", both[:1]}, {"MULTI", both}, {"MULTI", both[:1]}},
-		{{"EVAL", both}, {"EVAL", both[:1]}, {"MULTI", both[:1]}, {"", both[1:]}},
+		{{commands: both[:1]}, {wrapper: "MULTI", commands: both}, {wrapper: "MULTI", commands: both[:1]}},
+		{{wrapper: "EVAL", commands: both}, {wrapper: "EVAL", commands: both[:1]}, {wrapper: "MULTI", commands: both[:1]}, {commands: both[1:]}},
 	} {
 		running.Go(func() { shared.do(&worker{load: new(Load), id: id}, pipeline) })
 		if _, err := far.Read(make([]byte, 4096)); err != nil {
