@@ -182,7 +182,8 @@ func TestSummaryIsCachedUntilTheNextWrite(t *testing.T) {
 		readers.Go(func() { d.summary() })
 	}
 	readers.Wait()
-	if &d.summary()[0] != &d.summary()[0] {
+	first, second := d.summary(), d.summary()
+	if &first[0] != &second[0] {
 		t.Error("the summary was calculated again")
 	}
 	if !slices.Equal(payloadOf(d), before) {

@@ -43,7 +43,7 @@ type rule struct {
 
 func findRule(word string, i int, traits trait) rule {
 	if c := word[i]; 'a' <= c && c <= 'z' {
-		for _, r := range rules[c-'a'] {
+		for _, r := range rules[c] {
 			if r.fits(word, i, traits) {
 				return r
 			}

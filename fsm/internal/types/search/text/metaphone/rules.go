@@ -4,10 +4,10 @@ package metaphone
 var vowel = []rule{{after: "^", sound: "A"}}
 
 // rules lists the rules for each letter, in the order in which they are tried. In a sound, X is the sh of "ship", and 0 is the th of "thin".
-var rules = [26][]rule{
-	'a' - 'a': vowel,
-	'b' - 'a': {{at: "bb", sound: "P", letters: 2}, {sound: "P"}},
-	'c' - 'a': {
+var rules = ['z' + 1][]rule{
+	'a': vowel,
+	'b': {{at: "bb", sound: "P", letters: 2}, {sound: "P"}},
+	'c': {
 		{after: "ba|ma", at: "cher", sound: "K", letters: 2},              // Schumacher
 		{after: "%a", at: "ch", notAt: "che|chi", sound: "K", letters: 2}, // Bach
 		{after: "^", at: "caesar", sound: "S", letters: 2},
@@ -33,15 +33,15 @@ var rules = [26][]rule{
 		{at: "c c|c g|c q", sound: "K", letters: 3}, // Mac Gregor
 		{sound: "K"},
 	},
-	'd' - 'a': {
+	'd': {
 		{at: "dge|dgi|dgy", sound: "J", letters: 3},
 		{at: "dg", sound: "TK", letters: 2},
 		{at: "dd|dt", sound: "T", letters: 2},
 		{sound: "T"},
 	},
-	'e' - 'a': vowel,
-	'f' - 'a': {{at: "ff", sound: "F", letters: 2}, {sound: "F"}},
-	'g' - 'a': {
+	'e': vowel,
+	'f': {{at: "ff", sound: "F", letters: 2}, {sound: "F"}},
+	'g': {
 		{after: "^", at: "ghi", sound: "J", letters: 2},
 		{after: "^|%", at: "gh", sound: "K", letters: 2},
 		{after: "b.|d.|h.|b..|d..|h..|b...|h...", at: "gh", letters: 2},  // Hugh, dough
@@ -64,9 +64,9 @@ var rules = [26][]rule{
 		{at: "gg", sound: "K", letters: 2},
 		{sound: "K"},
 	},
-	'h' - 'a': {{after: "^|#", at: "h#", sound: "H", letters: 2}},
-	'i' - 'a': vowel,
-	'j' - 'a': {
+	'h': {{after: "^|#", at: "h#", sound: "H", letters: 2}},
+	'i': vowel,
+	'j': {
 		{with: beginsWithSan, sound: "H"},
 		{after: "^", at: "jose_", sound: "H"},
 		{at: "jose", sound: "J/H"},
@@ -80,34 +80,34 @@ var rules = [26][]rule{
 		{at: "jj", sound: "J", letters: 2},
 		{sound: "J"},
 	},
-	'k' - 'a': {{after: "^", at: "kn"}, {at: "kk", sound: "K", letters: 2}, {sound: "K"}},
-	'l' - 'a': {
+	'k': {{after: "^", at: "kn"}, {at: "kk", sound: "K", letters: 2}, {sound: "K"}},
+	'l': {
 		{after: "i", at: "lla$|llo$", sound: "L/", letters: 2}, // Castillo
 		{after: "a", at: "lle$", sound: "L/", letters: 2},
 		{after: "a", at: "lle", with: spanishEnding, sound: "L/", letters: 2}, // caballero
 		{at: "ll", sound: "L", letters: 2},
 		{sound: "L"},
 	},
-	'm' - 'a': {
+	'm': {
 		{after: "u", at: "mb$|mber", sound: "M", letters: 2}, // thumb
 		{at: "mm", sound: "M", letters: 2},
 		{sound: "M"},
 	},
-	'n' - 'a': {{at: "nn", sound: "N", letters: 2}, {sound: "N"}},
-	'o' - 'a': vowel,
-	'p' - 'a': {
+	'n': {{at: "nn", sound: "N", letters: 2}, {sound: "N"}},
+	'o': vowel,
+	'p': {
 		{after: "^", at: "pn|ps"},
 		{at: "ph", sound: "F", letters: 2},
 		{at: "pb|pp", sound: "P", letters: 2},
 		{sound: "P"},
 	},
-	'q' - 'a': {{at: "qq", sound: "K", letters: 2}, {sound: "K"}},
-	'r' - 'a': {
+	'q': {{at: "qq", sound: "K", letters: 2}, {sound: "K"}},
+	'r': {
 		{after: "ie", notAfter: "maie|meie", at: "r$", without: slavoGermanic, sound: "/R"}, // Xavier
 		{at: "rr", sound: "R", letters: 2},
 		{sound: "R"},
 	},
-	's' - 'a': {
+	's': {
 		{after: "i|y", at: "sl"}, // island
 		{after: "^", at: "sugar", sound: "X/S"},
 		{at: "sheim|shoek|sholm|sholz", sound: "S", letters: 2},
@@ -126,7 +126,7 @@ var rules = [26][]rule{
 		{at: "ss", sound: "S", letters: 2},
 		{sound: "S"},
 	},
-	't' - 'a': {
+	't': {
 		{at: "tch|tia|tion", sound: "X", letters: 3},
 		{at: "tham|thom", sound: "T", letters: 2},
 		{at: "th|tth", with: germanic, sound: "T", letters: 2},
@@ -134,9 +134,9 @@ var rules = [26][]rule{
 		{at: "td|tt", sound: "T", letters: 2},
 		{sound: "T"},
 	},
-	'u' - 'a': vowel,
-	'v' - 'a': {{at: "vv", sound: "F", letters: 2}, {sound: "F"}},
-	'w' - 'a': {
+	'u': vowel,
+	'v': {{at: "vv", sound: "F", letters: 2}, {sound: "F"}},
+	'w': {
 		{after: "^", at: "wr"},
 		{at: "wr", sound: "R", letters: 2},
 		{after: "^", at: "wicz|witz", sound: "ATS/FFX", letters: 4},
@@ -147,14 +147,14 @@ var rules = [26][]rule{
 		{with: beginsWithSch, sound: "/F"},
 		{at: "wicz|witz", sound: "TS/FX", letters: 4},
 	},
-	'x' - 'a': {
+	'x': {
 		{after: "^", sound: "S"},
 		{after: "au|ou", at: "x$"}, // Bordeaux
 		{at: "xc|xx", sound: "KS", letters: 2},
 		{sound: "KS"},
 	},
-	'y' - 'a': vowel,
-	'z' - 'a': {
+	'y': vowel,
+	'z': {
 		{at: "zh", sound: "J", letters: 2},
 		{at: "zza|zzi|zzo", sound: "S/TS", letters: 2},
 		{notAfter: "^|t", at: "zz", with: slavoGermanic, sound: "S/TS", letters: 2},
