@@ -433,6 +433,8 @@ bench: build references ## what docs/reference/performance.md reports, beside Re
 	$(GO) run ./cmd/bench -rounds 1 indexing redraft-one
 	$(GO) run ./cmd/bench -for 1s ranking redraft-one
 	$(GO) run ./cmd/bench -rounds 5 -for 2s other-indexes redraft W2 W4
+	$(GO) run ./cmd/bench -rounds 5 -for 6s type-rates redraft
+	$(GO) run ./cmd/bench type-growth redraft-one
 	$(GO) run ./cmd/bench -rounds 5 -for 2s changes-waiting redraft W2 W4
 	$(GO) run ./cmd/bench index-recovery redraft-one
 	$(GO) run ./cmd/bench -touch 3000 index-recovery redraft-one
