@@ -58,6 +58,7 @@ var (
 	snapshotSinceLevel9 = []string{"redraft-stream", "redraft-parameter-redis-version", "redraft-parameter-rename-command", "CLAIM"}
 	snapshotIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
 
+	loggedSinceLevel12   = []string{"large once", "redraft-locate", "CF.INSERT", "TS.CREATERULE", "VADD", "FT.SYNUPDATE"}
 	snapshotSinceLevel11 = []string{"redraft-changes", "redraft-tokens"}
 	snapshotSinceLevel12 = []string{"redraft-user-worker", "redraft-zone-", "redraft-machine-", "redraft-parameter-preferred-leaders",
 		"redraft-index-cache"}
@@ -206,7 +207,7 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 		}
 	}
 	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, 8: loggedSinceLevel8, 10: loggedModules,
-		11: {"redraft-once"}, 12: append([]string{"large once", "redraft-locate"}, loggedTypes...)}
+		11: {"redraft-once"}, 12: loggedSinceLevel12}
 	switch content {
 	case "snapshot":
 		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6,

@@ -9,9 +9,6 @@ import (
 
 // This file writes the data types and the parts of search that feature level 12 adds to the old data directories.
 
-// loggedTypes are among the commands that newerTypes leaves in the log.
-var loggedTypes = []string{"CF.INSERT", "TS.CREATERULE", "VADD", "FT.SYNUPDATE"}
-
 // newerTypes stores a value of each type, and an index with the newer options.
 func (w *directoryWriter) newerTypes() {
 	w.doAll("CF.INSERT {12}cuckoo CAPACITY 4 ITEMS a b c d e f g", "CF.DEL {12}cuckoo b", "CMS.INITBYDIM {12}cms 20 3",
