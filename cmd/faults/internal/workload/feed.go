@@ -50,6 +50,18 @@ func (f *Feed) Prepare(l *Load) error {
 	return f.mirror.CatchUp()
 }
 
+// ruleSources returns the source of each compaction rule that a workload may create, by its destination.
+func ruleSources() map[string]string {
+	sources := map[string]string{}
+	for g := range ledger(ledgers) {
+		sources[g.key("sums")] = g.key("samples")
+	}
+	for n := range testbed.StaticTags {
+		sources[staticTypesPrefix(n)+"averages"] = staticTypesPrefix(n) + "series"
+	}
+	return sources
+}
+
 // Start implements Workload.
 func (f *Feed) Start(l *Load) {
 	writer := l.newClient("varied writes")

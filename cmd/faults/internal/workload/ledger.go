@@ -30,15 +30,6 @@ func (g ledger) key(name string) string {
 	return fmt.Sprintf("%sledger%d:%s{%s}", newerPrefix, g, name, testbed.BusyTag(3*int(g)))
 }
 
-// ruleSources returns the source of each ledger's compaction rule, by its destination.
-func ruleSources() map[string]string {
-	sources := map[string]string{}
-	for g := range ledger(ledgers) {
-		sources[g.key("sums")] = g.key("samples")
-	}
-	return sources
-}
-
 // commands turns lines into commands. A word with @ is a key of the ledger, $n is an item, and $class is its class.
 func (g ledger) commands(item int, lines ...string) (commands [][]string) {
 	fill := strings.NewReplacer("$n", strconv.Itoa(item), "$class", strconv.Itoa(item%itemClasses))

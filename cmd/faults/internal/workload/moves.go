@@ -80,6 +80,9 @@ for i = 1, n do
 end
 redis.call('EXPIRE', p..'series', 30 * 86400)`
 
+// staticTypesPrefix returns the prefix for staticTypesScript in the slot of static tag n.
+func staticTypesPrefix(n int) string { return newerPrefix + "{" + testbed.StaticTag(n) + "}:" }
+
 // Prepare implements Workload. It stores the static keys, and records the digests of their slots while group 0 still owns all slots. Then
 // it shards the cluster, unless that is to happen amid the faults.
 func (m *Moves) Prepare(l *Load) error {
@@ -89,14 +92,12 @@ func (m *Moves) Prepare(l *Load) error {
 		if n%16 == 0 && m.LargeSlots {
 			elements = 1000 + n/16
 		}
-		scripts := []string{staticScript}
-		if n%4 == 0 && l.level >= typesLevel {
-			scripts = append(scripts, staticTypesScript)
+		_, err := c.Ask("EVAL", staticScript, "1", "{"+testbed.StaticTag(n)+"}:", strconv.Itoa(elements))
+		if err == nil && n%4 == 0 && l.level >= typesLevel {
+			_, err = c.Ask("EVAL", staticTypesScript, "1", staticTypesPrefix(n), strconv.Itoa(elements))
 		}
-		for _, script := range scripts {
-			if _, err := c.Ask("EVAL", script, "1", "{"+testbed.StaticTag(n)+"}:", strconv.Itoa(elements)); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
 	}
 	err := testbed.Await("the digests of the slots", func() error {
