@@ -395,7 +395,7 @@ references: ## unpack Redis 8.6 and Valkey 9.1 from Debian's packages into REFER
 	./cmd/redraft/testdata/references.sh $(REFERENCES)
 
 .PHONY: differential
-differential: references ## DIFFERENTIAL_COMMANDS (1000000) random commands on a machine and on Redis 8.6, and as many on streams
+differential: references ## DIFFERENTIAL_COMMANDS (1000000) random commands on a machine and on Redis 8.6, and as many each on streams and vector sets
 	$(WITH_REFERENCES) $(GO_TEST) -count 1 -run Differential86 -v -timeout 60m ./fsm -differential.commands $(DIFFERENTIAL_COMMANDS)
 
 .PHONY: conformance

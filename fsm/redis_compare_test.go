@@ -15,7 +15,7 @@ import (
 func compareBeforeNextCommand(s *command.Spec) bool {
 	switch s.FullName() {
 	case "scan", "hscan", "sscan", "randomkey", "hrandfield", "hgetall", "hkeys", "hvals", "srandmember",
-		"zscan", "zrandmember", "object|idletime":
+		"zscan", "zrandmember", "vrandmember", "object|idletime":
 		return true
 	}
 	return false
@@ -39,6 +39,9 @@ func (d *differential) compareStep(c *machinetest.RedisClient, s *step) {
 func errorLine(answer string, words []string) string {
 	if answer[0] != '-' {
 		return answer
+	}
+	if name := words[0]; strings.Contains(answer, "wrong number of arguments") { // the names of vector set commands are in upper case
+		answer = strings.Replace(answer, strings.ToUpper(name), name, 1)
 	}
 	for _, word := range words {
 		if head, _, found := strings.Cut(word, "\x00"); found {
@@ -104,9 +107,9 @@ func (d *differential) equivalentReplies(c *machinetest.RedisClient, s *step) bo
 	case "hrandfield", "zrandmember":
 		return d.sameRandomFields(s)
 	case "srandmember":
-		return d.sameMembers(s)
+		return d.sameMembers(s, d.log.Ask("SMEMBERS", s.words[1]))
 	}
-	return false
+	return s.spec.Group == vectorSetGroup && d.equivalentVectorSetReplies(s)
 }
 
 // doubleLine matches a line of a recorded reply that contains a double.
@@ -217,14 +220,13 @@ func (d *differential) sameRandomFields(s *step) bool {
 	return true
 }
 
-// sameMembers compares replies to SRANDMEMBER. They must have the same number of members. All must exist, and none
-// may be repeated unless the count is negative.
-func (d *differential) sameMembers(s *step) bool {
+// sameMembers compares replies to SRANDMEMBER or VRANDMEMBER. They must have the same number of members. Each must be in the reply
+// all, and none may be repeated unless the count is negative.
+func (d *differential) sameMembers(s *step, all string) bool {
 	a, b := strings.Split(s.ours, "\n"), strings.Split(s.theirs, "\n")
 	if len(a) != len(b) {
 		return false
 	}
-	all := d.log.Ask("SMEMBERS", s.words[1])
 	if len(s.words) == 2 {
 		return strings.Contains(all, "  "+a[0]+"\n")
 	}

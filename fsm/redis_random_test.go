@@ -21,13 +21,18 @@ func (d *differential) command(specs []*command.Spec) []string {
 		if d.with.is86 && spec.Group == "hash" && (a.Type == usage.UnixTime || strings.HasSuffix(a.Name, "seconds")) {
 			return farFieldTime(rnd, a.Name)
 		}
+		if spec.Group == vectorSetGroup {
+			if arg := vectorSetArgument(rnd, a); arg != nil {
+				return arg
+			}
+		}
 		return machinetest.DifferentialArgument(rnd, spec, a)
 	})
 	words := make([]string, len(args))
 	for i, a := range args {
 		words[i] = string(a)
 	}
-	words = zrangeLine(rnd, words)
+	words = withVector(rnd, zrangeLine(rnd, words))
 	if len(words) > 1 && rnd.IntN(4) == 0 && !strings.HasPrefix(words[1], "lex:") {
 		words = corrupt(rnd, words)
 	}

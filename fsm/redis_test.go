@@ -35,7 +35,10 @@ func TestDifferential(t *testing.T) {
 // TestDifferential86 is TestDifferential for redis-version 8.6 and that server.
 func TestDifferential86(t *testing.T) {
 	t.Parallel()
-	compareWith86(t, slices.Clone)
+	compareWith86(t, func(specs []*command.Spec) []*command.Spec {
+		// Redis cannot COPY a vector set. TestVectorSetDifferential86 has VADD instead of COPY.
+		return slices.DeleteFunc(specs, func(s *command.Spec) bool { return s.Name == "vadd" })
+	})
 }
 
 // A choice returns the commands to compare. A command that it returns several times runs more often.
@@ -189,10 +192,14 @@ func (d *differential) accepted(words []string) *command.Spec {
 	if d.with.is86 && redistest.Breaks86(words) {
 		return nil
 	}
+	if spec.Group == vectorSetGroup && differsOnVectorSets(words) {
+		return nil
+	}
 	if !isComparable(spec, words) || d.with.unknown != nil && d.with.unknown(words) {
 		return nil
 	}
-	switch at := map[string]int{"scan": 1, "hscan": 2, "sscan": 2, "hrandfield": 2, "srandmember": 2, "zscan": 2, "zrandmember": 2}[spec.Name]; {
+	switch at := map[string]int{"scan": 1, "hscan": 2, "sscan": 2, "hrandfield": 2, "srandmember": 2, "zscan": 2, "zrandmember": 2,
+		"vrandmember": 2}[spec.Name]; {
 	case at == 0 || at >= len(words):
 	case strings.Contains(spec.Name, "rand"):
 		if n, err := strconv.ParseInt(words[at], 10, 64); err == nil && n < -10000 {
@@ -265,6 +272,7 @@ func (d *differential) compareDatabase(c *machinetest.RedisClient, db int) {
 	size := step{db: db, words: []string{"DBSIZE"}, ours: d.log.Ask("DBSIZE"), theirs: c.Ask("DBSIZE")}
 	size.spec = d.accepted(size.words)
 	d.compareStep(c, &size)
+	d.compareAndDeleteVectorSets(c, db)
 	var requests [][]string
 	for _, line := range elements(d.log.Ask("KEYS", "*"), 1) {
 		key, _ := machinetest.Unquote(line)

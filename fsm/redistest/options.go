@@ -27,7 +27,7 @@ func UnknownTo86(words []string) bool {
 
 // Breaks86 reports whether a command may hit a bug in Redis 8.6.3 after which a test cannot continue.
 func Breaks86(words []string) bool {
-	return answersTwice(words) || mayCrash(words) || truncatesIndex(words)
+	return answersTwice(words) || mayCrash(words) || truncatesIndex(words) || truncatesDimension(words)
 }
 
 // truncatesIndex reports whether a command is an LSET whose index Redis 8.6.3 truncates to 32 bits.
@@ -36,6 +36,15 @@ func truncatesIndex(words []string) bool {
 		return false
 	}
 	_, err := strconv.ParseInt(words[2], 10, 32)
+	return errors.Is(err, strconv.ErrRange)
+}
+
+// truncatesDimension reports whether a command is a VADD whose REDUCE Redis 8.6.3 truncates to 32 bits.
+func truncatesDimension(words []string) bool {
+	if len(words) < 4 || !strings.EqualFold(words[0], "vadd") || !strings.EqualFold(words[2], "REDUCE") {
+		return false
+	}
+	_, err := strconv.ParseUint(words[3], 10, 32)
 	return errors.Is(err, strconv.ErrRange)
 }
 
