@@ -85,7 +85,7 @@ const (
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 12 is not final: no release has it yet.
+// Level 12 is final: a further change needs level 13.
 const NewestLevel = LevelProduction
 
 // HasRedis8 reports whether commands take the options that LevelRedis8 adds. Below that level such an option is an unknown word.
