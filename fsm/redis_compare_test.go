@@ -40,7 +40,7 @@ func errorLine(answer string, words []string) string {
 	if answer[0] != '-' {
 		return answer
 	}
-	if name := words[0]; strings.Contains(answer, "wrong number of arguments") { // the names of vector set commands are in upper case
+	if name := words[0]; strings.Contains(answer, "wrong number of arguments") { // Redis names VSIM and its relatives in upper case
 		answer = strings.Replace(answer, strings.ToUpper(name), name, 1)
 	}
 	for _, word := range words {

@@ -152,6 +152,9 @@ func rawSpecs(s *command.Spec) (list []*command.Spec) {
 	if s.Group == "server" || s.Group == "scripting" {
 		return nil // these are tested with testdata/session.txt and with transcripts
 	}
+	if s.Name == "vadd" {
+		return nil // each server builds its own graph; see fsm.TestVectorSetDifferential86
+	}
 	if s.Name == "migrate" {
 		return nil // it would try to connect to random addresses
 	}
@@ -205,7 +208,9 @@ func sameRaw(name string, a, b rawReply) bool {
 		"expire", "pexpire", "hpexpire": // with GT and LT, the ms between two commands decide
 		return len(a) == len(b) && digits.ReplaceAllString(strings.Join(a, ""), "1") == digits.ReplaceAllString(strings.Join(b, ""), "1")
 	}
-	return a[0][0] == '-' && b[0][0] == '-' && strings.HasPrefix(a[0], strings.TrimRight(b[0], "\r\n"))
+	theirs := strings.TrimRight(b[0], "\r\n")
+	theirs = strings.Replace(theirs, "'"+strings.ToUpper(name)+"' command", "'"+name+"' command", 1) // Redis names VSIM and its relatives in upper case
+	return a[0][0] == '-' && b[0][0] == '-' && strings.HasPrefix(a[0], theirs)
 }
 
 // TestRawSessionReplies sends the commands in testdata/session.txt, which are about the node or the connection, to redraft and
