@@ -5,9 +5,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"runtime/metrics"
 	"strings"
 	"testing"
+
+	"github.com/pierrec/lz4/v4"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/internal/machinetest"
@@ -106,6 +109,18 @@ func eachFlip(b []byte, try func(damaged []byte)) {
 	}
 }
 
+// sameWhenDecompressed reports whether two files are compressed, and differ only in bits that LZ4 does not use. The last sequence of a
+// block has four such bits.
+func sameWhenDecompressed(a, b []byte) bool {
+	const headerBytes = 7
+	if !bytes.HasPrefix(a, []byte("VCS")) || !bytes.HasPrefix(b, a[:headerBytes]) {
+		return false
+	}
+	plainA, errA := io.ReadAll(lz4.NewReader(bytes.NewReader(a[headerBytes:])))
+	plainB, errB := io.ReadAll(lz4.NewReader(bytes.NewReader(b[headerBytes:])))
+	return errA == nil && errB == nil && bytes.Equal(plainA, plainB)
+}
+
 // damageReader reads damaged input, and checks the error and the memory that it takes.
 type damageReader struct {
 	t       testing.TB
@@ -182,7 +197,8 @@ func TestFormatsDamagedFiles(t *testing.T) {
 			t.Fatalf("%q: %v", file, err)
 		}
 		eachFlip(file, func(damaged []byte) {
-			if d.file(damaged) == nil && !(bytes.HasPrefix(damaged, []byte("REDIS000")) && damaged[8] < '5') {
+			hasNoChecksum := bytes.HasPrefix(damaged, []byte("REDIS000")) && damaged[8] < '5'
+			if d.file(damaged) == nil && !hasNoChecksum && !sameWhenDecompressed(file, damaged) {
 				t.Errorf("no error for %q, which was %q", damaged, file)
 			}
 			_ = d.file(resealed(damaged))
