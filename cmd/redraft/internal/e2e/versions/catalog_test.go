@@ -17,7 +17,6 @@ import (
 // catalogExceptions has patterns for the commands and options of the later servers that COMMAND DOCS lacks, with the reasons.
 var catalogExceptions = map[string]string{
 	"asking":            "it exists only in cluster mode, and is not listed",
-	"v[a-z]*":           "vector sets are a module",
 	"cluster|syncslots": "the servers' own cluster nodes send it to each other",
 }
 
