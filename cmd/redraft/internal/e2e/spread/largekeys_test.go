@@ -20,7 +20,7 @@ type largeKind struct {
 	create []string
 	add    string   // Lua that adds the element e to the key k
 	busy   []string // one round of a client
-	length string   // the command that returns the length
+	length string   // Lua for the length of the key k
 	growth int64    // how much the length grows per round
 	size   int64    // in bytes, if the usual sizes do not suit the type
 	check  string   // Lua that is true if the key k has the effects of round n; may be empty
@@ -28,26 +28,37 @@ type largeKind struct {
 
 func largeKinds() []largeKind {
 	return []largeKind{
-		{name: "string", add: `c('APPEND',k,e)`, length: "STRLEN", growth: 100,
+		{name: "string", add: `c('APPEND',k,e)`, length: `c('STRLEN',k)`, growth: 100,
 			busy: []string{"APPEND $K $V", "SETRANGE $K $N x", "SETBIT $K $N 1"}},
-		{name: "list", add: `c('RPUSH',k,e)`, length: "LLEN", growth: 1,
+		{name: "list", add: `c('RPUSH',k,e)`, length: `c('LLEN',k)`, growth: 1,
 			busy: []string{"RPUSH $K $V $V $V", "BLPOP {$K}none $K 1", "LMOVE $K {$K}taken LEFT RIGHT", "LPOP {$K}taken"}},
-		{name: "set", add: `c('SADD',k,e)`, length: "SCARD", growth: 1, busy: []string{"SADD $K a$N b$N", "SPOP $K"}},
-		{name: "zset", add: `c('ZADD',k,math.random(1e9),e)`, length: "ZCARD", growth: 1,
+		{name: "set", add: `c('SADD',k,e)`, length: `c('SCARD',k)`, growth: 1, busy: []string{"SADD $K a$N b$N", "SPOP $K"}},
+		{name: "zset", add: `c('ZADD',k,math.random(1e9),e)`, length: `c('ZCARD',k)`, growth: 1,
 			busy: []string{"ZADD $K $N a$N $N b$N", "BZPOPMIN $K 1"}},
-		{name: "hash", add: `c('HSET',k,i,e)`, length: "HLEN", growth: 1, busy: []string{"HSET $K a$N $V b$N $V", "HDEL $K a$N"}},
-		{name: "deadlines", add: `c('HSETEX',k,'EX',9000+i,'FIELDS',1,i,e)`, length: "HLEN", growth: 1,
+		{name: "hash", add: `c('HSET',k,i,e)`, length: `c('HLEN',k)`, growth: 1, busy: []string{"HSET $K a$N $V b$N $V", "HDEL $K a$N"}},
+		{name: "deadlines", add: `c('HSETEX',k,'EX',9000+i,'FIELDS',1,i,e)`, length: `c('HLEN',k)`, growth: 1,
 			busy: []string{"HSET $K a$N $V", "HEXPIRE $K 9000 FIELDS 1 a$N"}},
-		{name: "stream", create: []string{"XGROUP CREATE $K slow 0 MKSTREAM", "XGROUP CREATE $K jobs 0"}, length: "XLEN", growth: 1,
+		{name: "stream", create: []string{"XGROUP CREATE $K slow 0 MKSTREAM", "XGROUP CREATE $K jobs 0"}, length: `c('XLEN',k)`, growth: 1,
 			add: `c('XADD',k,'1-*','f',e) if i%200==0 then c('XREADGROUP','GROUP','slow','c'..i%7,'STREAMS',k,'>') end`,
 			busy: []string{"XADD $K * f $V", "XADD $K * f $V", "XREADGROUP GROUP jobs w COUNT 2 STREAMS $K >", "XACK $K jobs 1-$N",
 				"XTRIM $K MINID 1-$N"}},
 		{name: "bloom", create: []string{"BF.RESERVE $K 0.000000001 20000000 NONSCALING"}, add: `for j=1,5 do c('BF.ADD',k,j..':'..i) end`,
-			length: "BF.CARD", growth: 3, busy: []string{"BF.ADD $K a$N", "BF.MADD $K b$N c$N"}, size: 100 << 20,
+			length: `c('BF.CARD',k)`, growth: 3, busy: []string{"BF.ADD $K a$N", "BF.MADD $K b$N c$N"}, size: 100 << 20,
 			check: `c('BF.EXISTS',k,'a'..n)+c('BF.EXISTS',k,'c'..n)+c('BF.EXISTS',k,'1:'..n%2000)==3`},
 		{name: "json", create: []string{"JSON.SET $K $ []"}, add: `c('JSON.ARRAPPEND',k,'$','{"n":'..i..',"text":"'..e..'"}')`,
-			length: "JSON.ARRLEN", growth: 1, size: 60 << 20, check: `c('JSON.GET',k,'$['..n..'].n')=='['..(n+1)..']'`,
+			length: `c('JSON.ARRLEN',k)`, growth: 1, size: 60 << 20, check: `c('JSON.GET',k,'$['..n..'].n')=='['..(n+1)..']'`,
 			busy: []string{`JSON.ARRAPPEND $K $ {"n":$N} "$V"`, "JSON.ARRPOP $K", "JSON.NUMINCRBY $K $[$N].n 1"}},
+		{name: "cuckoo", create: []string{"CF.RESERVE $K 60000000 BUCKETSIZE 4"}, add: `for j=1,5 do c('CF.ADD',k,j..':'..i) end`,
+			length: `c('CF.INFO',k)[8]`, growth: 1, size: 60 << 20, busy: []string{"CF.INSERT $K ITEMS a$N b$N", "CF.DEL $K b$N"},
+			check: `c('CF.EXISTS',k,'a'..n)+c('CF.EXISTS',k,'1:'..n%2000)==2`},
+		{name: "timeseries", create: []string{"TS.CREATE $K DUPLICATE_POLICY LAST"}, add: `for j=0,9 do c('TS.ADD',k,10*i+j,math.random()) end`,
+			length: `c('TS.INFO',k)[2]`, growth: 1, size: 30 << 20, busy: []string{"TS.ADD $K 1000000000$N 1", "TS.ADD $K $N $N"},
+			check: `#c('TS.RANGE',k,n,n,'FILTER_BY_VALUE',n,n)==1`},
+		{name: "vectorset", add: `c('VADD',k,'VALUES',3,math.random(),math.random(),1,i,'EF',10,'SETATTR',e:rep(10))`, length: `c('VCARD',k)`,
+			growth: 1, size: 50 << 20, check: `c('VISMEMBER',k,'a'..n)==1`,
+			busy: []string{"VADD $K VALUES 3 $N 9 1 a$N", "VADD $K VALUES 3 9 $N 1 b$N", "VREM $K b$N"}},
+		{name: "suggestions", add: `c('FT.SUGADD',k,i,1,'PAYLOAD',e)`, length: `c('FT.SUGLEN',k)`, growth: 1, size: 50 << 20,
+			busy: []string{"FT.SUGADD $K a$N 1", "FT.SUGADD $K b$N 1", "FT.SUGDEL $K a$N"}},
 	}
 }
 
@@ -70,7 +81,7 @@ func moveLargeKey(t *harness.T, kind largeKind, size int64, busy bool) {
 	size = cmp.Or(kind.size, size)
 	kind.fill(from, key, size)
 	c.Settle()
-	length := from.Must(kind.length, key).(int64)
+	length := kind.lengthOf(from, key)
 	before := termsOf(c)
 
 	w := &workload{t: t}
@@ -95,8 +106,8 @@ func moveLargeKey(t *harness.T, kind largeKind, size int64, busy bool) {
 	if busy {
 		length += rounds * kind.growth
 	}
-	if got := to.Must(kind.length, key); got != length {
-		t.Errorf("%s is %v, want %d", kind.length, got, length)
+	if got := kind.lengthOf(to, key); got != length {
+		t.Errorf("%s is %d, want %d", kind.length, got, length)
 	}
 	if busy && kind.check != "" {
 		to.Must("EVAL_RO", fmt.Sprintf("local c, k = redis.call, KEYS[1] for n = 1, %d do assert(%s, n) end", rounds, kind.check), "1", key)
@@ -116,6 +127,10 @@ func (k largeKind) fill(p *harness.Node, key string, size int64) {
 		for i = ARGV[1] + 0, ARGV[1] + %d do local e = i .. v %s end return c('MEMORY', 'USAGE', k)`, batch-1, k.add)
 	for i := 0; p.Must("EVAL", script, "1", key, strconv.Itoa(i)).(int64) < size; i += batch {
 	}
+}
+
+func (k largeKind) lengthOf(p *harness.Node, key string) int64 {
+	return p.Must("EVAL_RO", "local c, k = redis.call, KEYS[1] return "+k.length, "1", key).(int64)
 }
 
 func termsOf(c *harness.SpreadCluster) (terms []int64) {
