@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/arena"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/table"
 	"github.com/redraftdb/redraft/fsm/value"
@@ -55,10 +56,10 @@ func (db *Database) FreezeVisible() *View {
 func (db *Database) FreezeReadable() (*View, *Database) {
 	v := db.Freeze()
 	frozen := &Database{mem: value.NewMemory(v.cells.Arena(), db.mem.Seed), slots: v.slots, blocks: db.blocks, keys: db.keys,
-		objects: v.objects, deadlines: db.deadlines.Copy(), tags: db.tags.freeze()}
+		objects: v.objects, deadlines: ordered.Copy(db.deadlines), tags: db.tags.freeze()}
 	if db.partition != nil {
 		frozen.partition = new(*db.partition)
-		frozen.partition.parked = db.partition.parked.Copy()
+		frozen.partition.parked = ordered.Copy(db.partition.parked)
 	}
 	return v, frozen
 }

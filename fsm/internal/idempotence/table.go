@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"math"
 
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -180,7 +181,7 @@ func (t *Table) Next(minName string) (name string, records []Record) {
 	if t.queues == nil {
 		return "", nil
 	}
-	t.queues.byName.Ascend(producer{name: minName}, func(p producer) bool {
+	ordered.Ascend(t.queues.byName, producer{name: minName}, func(p producer) bool {
 		name = p.name
 		records = t.queues.recordsOf(p)
 		return false

@@ -84,11 +84,7 @@ func checkIndex(t *testing.T, x *index[Pending], want map[ID]uint64, from ID) {
 	if last, ok := x.last(); ok != (len(want) > 0) || len(ids) > 0 && last.ID != ids[len(ids)-1] {
 		t.Fatalf("last: got %v, want the last of %v", last, ids)
 	}
-	n := 0
-	x.blocks.Scan(func(b *block[Pending]) bool {
-		n++
-		return true
-	})
+	n := x.blocks.Len()
 	if most := 2 + 8*len(want)/blockItems; n > most {
 		t.Fatalf("got %d blocks for %d items, which is too many", n, len(want))
 	}

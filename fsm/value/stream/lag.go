@@ -1,6 +1,10 @@
 package stream
 
-import "sort"
+import (
+	"sort"
+
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
+)
 
 // Advance records that the group has read an entry.
 func (s *Stream) Advance(g *Group, id ID) {
@@ -104,7 +108,7 @@ func (s *Stream) positionAfterGaps(id ID) int64 {
 // result is the number of tree nodes that such a tree would have for this stream.
 func (s *Stream) RadixNodes() int {
 	ids := make([][16]byte, 0, s.nodes.Len())
-	s.nodes.Scan(func(n *node) bool {
+	ordered.Scan(s.nodes, func(n *node) bool {
 		ids = append(ids, n.id.Binary())
 		return true
 	})

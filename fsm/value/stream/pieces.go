@@ -1,6 +1,9 @@
 package stream
 
-import "github.com/redraftdb/redraft/fsm/value"
+import (
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
+	"github.com/redraftdb/redraft/fsm/value"
+)
 
 // The methods in this file let a stream be copied a piece at a time.
 
@@ -13,7 +16,7 @@ func (s *Stream) Slice(start ID, size int) (slice *Stream, nextStart ID, hasMore
 	slice.FirstID = s.FirstID
 	slice.MaxDeletedID = s.MaxDeletedID
 	slice.EntriesAdded = s.EntriesAdded
-	s.nodes.Ascend(&node{id: start}, func(n *node) bool {
+	ordered.Ascend(s.nodes, &node{id: start}, func(n *node) bool {
 		hasMore = slice.Nodes() > 0 && slice.packedBytes >= int64(size)
 		if hasMore {
 			nextStart = n.id
@@ -34,7 +37,7 @@ func (s *Stream) AppendSlice(slice *Stream) error {
 	if slice.LastID != s.LastID || !follows {
 		return formatError("slices that do not follow each other")
 	}
-	slice.nodes.Scan(s.appendNode)
+	ordered.Scan(slice.nodes, s.appendNode)
 	return nil
 }
 
@@ -48,7 +51,7 @@ func (s *Stream) appendNode(n *node) bool {
 
 // NextGroup returns the first group whose name is at least minName, or nil.
 func (s *Stream) NextGroup(minName string) (next *Group) {
-	s.groups.Ascend(&Group{name: minName}, func(g *Group) bool {
+	ordered.Ascend(s.groups, &Group{name: minName}, func(g *Group) bool {
 		next = g
 		return false
 	})
@@ -57,7 +60,7 @@ func (s *Stream) NextGroup(minName string) (next *Group) {
 
 // NextConsumer returns the first consumer whose name is at least minName, or nil.
 func (g *Group) NextConsumer(minName string) (next *Consumer) {
-	g.consumers.Ascend(&Consumer{name: &minName}, func(c *Consumer) bool {
+	ordered.Ascend(g.consumers, &Consumer{name: &minName}, func(c *Consumer) bool {
 		next = c
 		return false
 	})

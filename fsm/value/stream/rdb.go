@@ -3,6 +3,7 @@ package stream
 import (
 	"fmt"
 
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 	"github.com/redraftdb/redraft/snapshot"
@@ -16,7 +17,7 @@ func (s *Stream) Encode(w *snapshot.Writer) { s.encode(w, snapshot.TypeStreamLis
 // encode writes the stream up to the end of its groups, for a key of type t.
 func (s *Stream) encode(w *snapshot.Writer, t snapshot.Type) {
 	w.Length(uint64(s.nodes.Len()))
-	s.nodes.Scan(func(n *node) bool {
+	ordered.Scan(s.nodes, func(n *node) bool {
 		w.StreamNode(n.id, n.pack)
 		return true
 	})

@@ -1,5 +1,7 @@
 package stream
 
+import "github.com/redraftdb/redraft/fsm/internal/ordered"
+
 // NodeSize says how large a node of a stream is. A node has about a hundred entries, or one entry with any number of
 // fields, so the time that it takes to read one node says nothing about the others.
 type NodeSize struct {
@@ -28,13 +30,13 @@ func (s *Stream) EachNode(from, to ID, reverse bool, visit func(n NodeSize) bool
 		return
 	}
 	if reverse {
-		s.nodes.Descend(&node{id: to}, func(n *node) bool { return visit(n.size()) && n.id.Compare(from) > 0 })
+		ordered.Descend(s.nodes, &node{id: to}, func(n *node) bool { return visit(n.size()) && n.id.Compare(from) > 0 })
 		return
 	}
 	inOrder := func(n *node) bool { return n.id.Compare(to) <= 0 && visit(n.size()) }
 	if from == (ID{}) { // fast path for every XADD that trims: the first node needs no search
-		s.nodes.Scan(inOrder)
+		ordered.Scan(s.nodes, inOrder)
 		return
 	}
-	s.nodes.Ascend(s.nodeOf(from), inOrder)
+	ordered.Ascend(s.nodes, s.nodeOf(from), inOrder)
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/arena"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -47,7 +48,7 @@ func checkStream(t testing.TB, m *value.Memory, s *Stream, want []modelEntry) {
 		t.Fatalf("got %d entries from %v to %v, want %d", s.Len(), s.FirstID, newest, len(want))
 	}
 	packed := int64(0)
-	s.nodes.Scan(func(n *node) bool {
+	ordered.Scan(s.nodes, func(n *node) bool {
 		if elements, err := snapshot.ValidateListpack(n.pack); err != nil || elements != int(n.elements) {
 			t.Fatalf("node %v: got %d elements, the counter is %d; error %v", n.id, elements, n.elements, err)
 		}

@@ -1,6 +1,9 @@
 package stream
 
-import "github.com/redraftdb/redraft/fsm/value"
+import (
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
+	"github.com/redraftdb/redraft/fsm/value"
+)
 
 // TrimOptions says which entries Trim removes.
 type TrimOptions struct {
@@ -68,7 +71,7 @@ func (s *Stream) TrimEach(m *value.Memory, t TrimOptions, lastID ID, shouldRemov
 
 // nodeAfter returns the first node that begins after n, or nil.
 func (s *Stream) nodeAfter(n *node) (next *node) {
-	s.nodes.Ascend(n, func(found *node) bool {
+	ordered.Ascend(s.nodes, n, func(found *node) bool {
 		if found.id != n.id {
 			next = found
 		}

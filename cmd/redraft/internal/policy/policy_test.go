@@ -77,6 +77,7 @@ func allowedImports() map[string][]string {
 		"fsm/internal/dialect":       {"fsm/value/number"},
 		"fsm/internal/lettercase":    nil,
 		"fsm/internal/idempotence":   {"snapshot"},
+		"fsm/internal/ordered":       nil,
 		"fsm/internal/move":          family("fsm/blocked", "fsm/internal/module", "fsm/logitem", "fsm/slots", "fsm/wire", "snapshot"),
 		"fsm/internal/machinetest":   {"fsm", "fsm/*", "fsm/redistest", "fsm/transcript", "snapshot"},
 		"fsm/internal/testsize":      nil,
@@ -478,6 +479,7 @@ func libraryUsers() map[string][]string {
 		"github.com/blevesearch/snowballstem": {"fsm/internal/types/search/*"},
 		"github.com/go-ego/gse":               {"fsm/internal/types/search/text/chinese"},
 		"github.com/pierrec/lz4/v4":           {"snapshot"},
+		"github.com/tidwall/btree":            {"fsm/internal/ordered"},
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
 		"github.com/redis/rueidis":            nil, // only for tests
 		"github.com/yuin/gopher-lua":          {"fsm/lua", "fsm/lua/internal/*"},
@@ -505,6 +507,9 @@ func TestImports(t *testing.T) {
 			t.Errorf("package %s is missing in allowedImports; add it there and to docs/internals/architecture.md", p.name())
 		}
 		may = append(may, "snapshot/bigcopy") // it stands for append and copy, and imports nothing
+		if strings.HasPrefix(p.name(), "fsm/") {
+			may = append(may, "fsm/internal/ordered") // it stands for a library
+		}
 		if !strings.HasPrefix(p.name(), "fsm") && !strings.HasPrefix(p.name(), "snapshot") {
 			may = append(may, "cluster/panics", "cluster/waitlock") // for all goroutines of a node
 		}

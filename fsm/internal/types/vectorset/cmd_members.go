@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/random"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
@@ -87,7 +88,7 @@ func randomMembers(ctx *call.Context) {
 		n := int(min(count, int64(s.Len())))
 		ctx.SpendSample(s.Len(), n)
 		ctx.GrowWorkingMemory(0, int64(n)*pointerBytes)
-		answerNames(ctx, random.Sample(&ctx.Random, s.Len(), n, s.nth, s.byName.Scan))
+		answerNames(ctx, random.Sample(&ctx.Random, s.Len(), n, s.nth, ordered.All(s.byName)))
 	}
 }
 
@@ -160,7 +161,7 @@ func rangeCommand(ctx *call.Context) {
 
 func (r nameRange) collect(ctx *call.Context, s *set) (elements []*element) {
 	ctx.Spend(s.workToFind(len(r.start.name)))
-	s.byName.Ascend(&element{name: r.start.name}, func(e *element) bool {
+	ordered.Ascend(s.byName, &element{name: r.start.name}, func(e *element) bool {
 		ctx.Spend(call.WorkVisit + int64(len(e.name)/call.BytesPerUnit))
 		beyond := r.end.kind != '+' && (e.name > r.end.name || r.end.excludes(e.name))
 		if beyond || int64(len(elements)) == r.count {

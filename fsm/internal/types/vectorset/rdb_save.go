@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -47,7 +48,7 @@ func (s *set) Save(w *snapshot.ModuleWriter) {
 	// Each element is written one step late, when it is known whether its node has another element.
 	sv := saver{set: s, w: w, lastID: uint64(s.graph.Span())}
 	var pending *element
-	for e := range s.byNode.Scan {
+	for e := range ordered.All(s.byNode) {
 		if pending != nil {
 			sv.element(pending, e.node == pending.node)
 		}

@@ -6,10 +6,9 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/tidwall/btree"
-
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 	"github.com/redraftdb/redraft/fsm/value"
 )
@@ -61,8 +60,8 @@ type set struct {
 	projection projection // nil if inputDim is 0
 	graph      *vector.Graph
 
-	byName *btree.BTreeG[*element]
-	byNode *btree.BTreeG[*element] // by node, and then by name
+	byName ordered.Tree[*element]
+	byNode ordered.Tree[*element] // by node, and then by name
 
 	withAttributes int   // number of elements
 	elementBytes   int64 // of all elements
@@ -70,10 +69,9 @@ type set struct {
 
 // newSet returns an empty set. The weights of its projection are still zero.
 func newSet(sh shape) *set {
-	options := btree.Options{NoLocks: true}
 	s := &set{shape: sh, graph: vector.NewGraph(sh.encoding, sh.dim, sh.m)}
-	s.byName = btree.NewBTreeGOptions(func(a, b *element) bool { return a.name < b.name }, options)
-	s.byNode = btree.NewBTreeGOptions(func(a, b *element) bool { return a.node < b.node || (a.node == b.node && a.name < b.name) }, options)
+	s.byName = ordered.New(func(a, b *element) bool { return a.name < b.name })
+	s.byNode = ordered.New(func(a, b *element) bool { return a.node < b.node || (a.node == b.node && a.name < b.name) })
 	if sh.inputDim > 0 {
 		s.projection = make(projection, sh.dim)
 	}
@@ -94,7 +92,7 @@ func (s *set) workToFind(size int) int64 {
 // elementsOf yields the elements of a node, ordered by name.
 func (s *set) elementsOf(node uint32) iter.Seq[*element] {
 	return func(yield func(*element) bool) {
-		s.byNode.Ascend(&element{node: node}, func(e *element) bool { return e.node == node && yield(e) })
+		ordered.Ascend(s.byNode, &element{node: node}, func(e *element) bool { return e.node == node && yield(e) })
 	}
 }
 
@@ -178,9 +176,8 @@ func (s *set) Fork(*value.Memory) value.Large {
 	fork := *s
 	fork.projection = slices.Clone(s.projection)
 	fork.graph = s.graph.Fork()
-	// Copy writes to its receiver, which a view may be reading. That write only matters for a tree that changes later, and these never do.
-	fork.byName = new(*s.byName).Copy()
-	fork.byNode = new(*s.byNode).Copy()
+	fork.byName = ordered.CopyFrozen(s.byName)
+	fork.byNode = ordered.CopyFrozen(s.byNode)
 	return &fork
 }
 
@@ -189,10 +186,10 @@ func (s *set) CopyTo(*value.Memory, value.Cells) value.Large {
 	c := newSet(s.shape)
 	copy(c.projection, s.projection)
 	c.graph = s.graph.Copy()
-	for e := range s.byName.Scan {
+	for e := range ordered.All(s.byName) {
 		c.byName.Load(e)
 	}
-	for e := range s.byNode.Scan {
+	for e := range ordered.All(s.byNode) {
 		c.byNode.Load(e)
 	}
 	c.withAttributes = s.withAttributes

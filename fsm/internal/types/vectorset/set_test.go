@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 )
@@ -116,7 +117,7 @@ func TestModel(t *testing.T) {
 				}
 			}
 			got := map[string]string{}
-			for e := range s.byNode.Scan {
+			for e := range ordered.All(s.byNode) {
 				got[e.name] = e.attributes
 			}
 			if !maps.Equal(got, model) || s.Len() != len(model) {

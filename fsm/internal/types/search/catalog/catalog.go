@@ -134,7 +134,7 @@ func (c *Catalog) Create(def *schema.Definition, now int64) {
 func (c *Catalog) insert(i int, x *Index) {
 	c.indexes = slices.Insert(c.indexes, i, x)
 	if c.prefixes == nil {
-		c.prefixes = new(prefixes)
+		c.prefixes = newPrefixes()
 	}
 	c.prefixes.add(x)
 }

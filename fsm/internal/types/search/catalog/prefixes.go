@@ -4,20 +4,21 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 )
 
-// prefixes finds the indexes that cover a key, without visiting the others. The zero value is empty.
+// prefixes finds the indexes that cover a key, without visiting the others.
 type prefixes struct {
-	indexes btree.Map[string, []*Index] // by prefix
-	longest int                         // no prefix has more bytes. It may be too high, which changes neither the result nor the work
+	indexes ordered.Map[string, []*Index] // by prefix
+	longest int                           // no prefix has more bytes. It may be too high, which changes neither the result nor the work
 }
+
+func newPrefixes() *prefixes { return &prefixes{indexes: ordered.NewMap[string, []*Index]()} }
 
 func (p *prefixes) add(x *Index) {
 	for _, prefix := range x.Definition().Prefixes {
-		others, _ := p.indexes.Get(prefix)
+		others, _ := ordered.Lookup(p.indexes, prefix)
 		if len(others) == 0 || others[len(others)-1] != x { // a definition may repeat a prefix
 			p.indexes.Set(prefix, append(others, x))
 		}
@@ -27,7 +28,7 @@ func (p *prefixes) add(x *Index) {
 
 func (p *prefixes) remove(x *Index) {
 	for _, prefix := range x.Definition().Prefixes {
-		others, _ := p.indexes.Get(prefix)
+		others, _ := ordered.Lookup(p.indexes, prefix)
 		others = slices.DeleteFunc(others, func(other *Index) bool { return other == x })
 		if len(others) == 0 {
 			p.indexes.Delete(prefix)
@@ -46,7 +47,7 @@ func (p *prefixes) appendCovering(dst []*Index, key []byte) (_ []*Index, work in
 	for rest, more := string(key[:min(len(key), p.longest)]), true; more; {
 		more = false
 		work += call.WorkFind
-		p.indexes.Descend(rest, func(prefix string, indexes []*Index) bool {
+		ordered.DescendMap(p.indexes, rest, func(prefix string, indexes []*Index) bool {
 			shared := sharedLen(prefix, rest)
 			work += int64(shared / call.DigitsPerUnit)
 			if shared == len(prefix) {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
@@ -52,7 +53,7 @@ func (x *Index) SaveCache(emit func(piece []byte)) {
 	}
 	flush(0)
 	piece = append(piece[:0], cachedIDs)
-	x.documents.ids.Scan(func(_ string, id uint32) bool {
+	ordered.ScanMap(x.documents.ids, func(_ string, id uint32) bool {
 		piece = binary.AppendUvarint(piece, uint64(id))
 		flush(cachePieceSize)
 		return true

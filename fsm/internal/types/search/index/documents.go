@@ -2,8 +2,7 @@ package index
 
 import (
 	"github.com/RoaringBitmap/roaring/v2"
-	"github.com/tidwall/btree"
-
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/shape"
@@ -78,7 +77,7 @@ func (r *record) words() (n int64) {
 // documents holds the records of an index.
 type documents struct {
 	records   paged.Array[*record] // by id; nil if the id is free
-	ids       *btree.Map[string, uint32]
+	ids       ordered.Map[string, uint32]
 	free      *roaring.Bitmap // the free ids below records.Len(); nil in a frozen copy
 	all       *posting.Table  // a set of the ids in use
 	deadlines *posting.Table  // indexes the records that have a deadline by that deadline
@@ -87,17 +86,17 @@ type documents struct {
 }
 
 func newDocuments() documents {
-	return documents{ids: new(btree.Map[string, uint32]), all: posting.NewTable(), deadlines: posting.NewTable(), free: roaring.New()}
+	return documents{ids: ordered.NewMap[string, uint32](), all: posting.NewTable(), deadlines: posting.NewTable(), free: roaring.New()}
 }
 
 func (d *documents) freeze() documents {
-	return documents{records: d.records.Freeze(), ids: d.ids.Copy(), all: d.all.Freeze(), deadlines: d.deadlines.Freeze(),
+	return documents{records: d.records.Freeze(), ids: ordered.CopyMap(d.ids), all: d.all.Freeze(), deadlines: d.deadlines.Freeze(),
 		length: d.length, words: d.words, bytes: d.bytes}
 }
 
 // find returns the id and the record of a key. The record is nil if the key is not a document.
 func (d *documents) find(key string) (uint32, *record) {
-	if id, ok := d.ids.Get(key); ok {
+	if id, ok := ordered.Lookup(d.ids, key); ok {
 		return id, d.records.Get(id)
 	}
 	return 0, nil

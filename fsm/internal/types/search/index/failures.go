@@ -1,6 +1,6 @@
 package index
 
-import "github.com/tidwall/btree"
+import "github.com/redraftdb/redraft/fsm/internal/ordered"
 
 // A failure says why a key is not indexed.
 type failure struct {
@@ -10,7 +10,7 @@ type failure struct {
 
 // failures holds the keys that an index covers, but could not index.
 type failures struct {
-	byKey               *btree.Map[string, failure]
+	byKey               ordered.Map[string, failure]
 	bytes               int64  // estimated memory of byKey
 	lastKey, lastReason string // the latest failure; kept even after its key is repaired
 }
@@ -18,7 +18,7 @@ type failures struct {
 // set records why a key could not be indexed. The zero failure clears the key's failure.
 func (f *failures) set(key string, now failure) {
 	const perFailure = 64
-	old, had := f.byKey.Get(key)
+	old, had := ordered.Lookup(f.byKey, key)
 	if had {
 		f.byKey.Delete(key)
 		f.bytes -= int64(perFailure + len(key) + len(old.reason))

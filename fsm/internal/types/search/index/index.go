@@ -18,9 +18,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidwall/btree"
-
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
@@ -51,7 +50,7 @@ const soleTerm = ""
 func New(def *schema.Definition) *Index {
 	x := &Index{
 		documents: newDocuments(),
-		failures:  failures{byKey: new(btree.Map[string, failure])},
+		failures:  failures{byKey: ordered.NewMap[string, failure]()},
 	}
 	x.Extend(def)
 	return x
@@ -79,14 +78,14 @@ func (x *Index) Len() int { return x.documents.ids.Len() }
 
 // Has reports whether a key is a document.
 func (x *Index) Has(key []byte) bool {
-	_, ok := x.documents.ids.Get(string(key))
+	_, ok := ordered.Lookup(x.documents.ids, string(key))
 	return ok
 }
 
 // Keys returns the keys of all documents in order. The index must not change meanwhile.
 func (x *Index) Keys() iter.Seq[string] {
 	return func(yield func(string) bool) {
-		x.documents.ids.Scan(func(key string, _ uint32) bool { return yield(key) })
+		ordered.ScanMap(x.documents.ids, func(key string, _ uint32) bool { return yield(key) })
 	}
 }
 
@@ -94,7 +93,7 @@ func (x *Index) Keys() iter.Seq[string] {
 // only on the number of fields.
 func (x *Index) Freeze() *Index {
 	frozen := &Index{def: x.def, documents: x.documents.freeze(), columns: slices.Clone(x.columns), texts: x.texts, failures: x.failures}
-	frozen.failures.byKey = x.failures.byKey.Copy()
+	frozen.failures.byKey = ordered.CopyMap(x.failures.byKey)
 	for i := range frozen.columns {
 		c := &frozen.columns[i]
 		c.terms = c.terms.Freeze()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
@@ -52,7 +53,7 @@ func (x *Index) Save(emit func(piece []byte)) {
 	}
 	flush(1) // emit the last piece, unless it holds only the byte for its kind
 	piece = []byte{pieceFailures}
-	x.failures.byKey.Scan(func(key string, f failure) bool {
+	ordered.ScanMap(x.failures.byKey, func(key string, f failure) bool {
 		if f.field == 0 {
 			piece = wire.AppendBytes(wire.AppendBytes(piece, key), f.reason)
 			flush(pieceSize)
@@ -61,7 +62,7 @@ func (x *Index) Save(emit func(piece []byte)) {
 	})
 	flush(1)
 	piece = []byte{pieceFieldFailures}
-	x.failures.byKey.Scan(func(key string, f failure) bool {
+	ordered.ScanMap(x.failures.byKey, func(key string, f failure) bool {
 		if f.field > 0 {
 			piece = binary.AppendUvarint(wire.AppendBytes(wire.AppendBytes(piece, key), f.reason), uint64(f.field-1))
 			flush(pieceSize)

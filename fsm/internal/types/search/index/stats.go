@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
@@ -40,7 +41,7 @@ func (x *Index) Stats(ctx *call.Context) Stats {
 		return s
 	}
 	s.Documents = int64(v.visible(all).GetCardinality())
-	x.failures.byKey.Scan(func(key string, _ failure) bool {
+	ordered.ScanMap(x.failures.byKey, func(key string, _ failure) bool {
 		ctx.Spend(workFind(key))
 		if v.hidden.Has(int(command.Slot([]byte(key)))) {
 			s.Failures--
@@ -68,7 +69,7 @@ func (x *Index) FieldStats(ctx *call.Context) []FieldStats {
 		}
 	}
 	hidden := ctx.DB.HiddenSlots()
-	x.failures.byKey.Scan(func(key string, f failure) bool {
+	ordered.ScanMap(x.failures.byKey, func(key string, f failure) bool {
 		ctx.Spend(workFind(key))
 		if f.field == 0 || (hidden != nil && hidden.Has(int(command.Slot([]byte(key))))) {
 			return true

@@ -8,8 +8,7 @@ import (
 	"encoding/binary"
 	"iter"
 
-	"github.com/tidwall/btree"
-
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -21,7 +20,7 @@ const (
 
 // Lists are sets of words, each with a name. A list exists while it has a word.
 type Lists struct {
-	pairs *btree.BTreeG[pair] // nil if there has been no word
+	pairs ordered.Tree[pair] // nil if there has been no word
 	bytes int64
 }
 
@@ -67,7 +66,7 @@ func (l Lists) Exists(name string) bool {
 func (l Lists) Words(name string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		if l.pairs != nil {
-			l.pairs.Ascend(pair{name: name}, func(p pair) bool { return p.name == name && yield(p.word) })
+			ordered.Ascend(l.pairs, pair{name: name}, func(p pair) bool { return p.name == name && yield(p.word) })
 		}
 	}
 }
@@ -81,7 +80,7 @@ func (l Lists) All() iter.Seq2[string, []string] {
 		var name string
 		var words []string
 		more := true
-		l.pairs.Scan(func(p pair) bool {
+		ordered.Scan(l.pairs, func(p pair) bool {
 			if words != nil && p.name != name {
 				more = yield(name, words)
 				words = nil
@@ -119,9 +118,9 @@ func (l Lists) Without(name string, words ...string) Lists {
 // writable returns a copy that its caller may change until it hands the copy out.
 func (l Lists) writable() Lists {
 	if l.pairs == nil {
-		l.pairs = btree.NewBTreeGOptions(less, btree.Options{Degree: 16, NoLocks: true})
+		l.pairs = ordered.NewNarrow(less)
 	} else {
-		l.pairs = l.pairs.Copy()
+		l.pairs = ordered.Copy(l.pairs)
 	}
 	return l
 }

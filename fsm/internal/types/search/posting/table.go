@@ -12,7 +12,7 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/tidwall/btree"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 )
 
 // The work of each operation, in the units of package call.
@@ -26,7 +26,7 @@ const (
 // A frozen copy shares tree nodes and bitmaps with its original. The original clones each of them before changing it for the first time.
 // A block holds at most 8 KB, so the cost of cloning does not grow with the number of documents that have the term.
 type Table struct {
-	blocks     *btree.BTreeG[Block]
+	blocks     ordered.Tree[Block]
 	generation uint64 // incremented by Freeze; bitmaps of earlier generations may be shared with a frozen copy
 	size       Size
 }
@@ -40,13 +40,13 @@ type Size struct {
 
 // NewTable returns an empty table.
 func NewTable() *Table {
-	return &Table{blocks: btree.NewBTreeGOptions(less, btree.Options{Degree: 16, NoLocks: true})}
+	return &Table{blocks: ordered.NewNarrow(less)}
 }
 
 // Freeze returns a copy that other goroutines may read while t changes. It may run in parallel with reads of t.
 func (t *Table) Freeze() *Table {
 	t.generation++
-	return &Table{blocks: t.blocks.Copy(), generation: t.generation, size: t.size}
+	return &Table{blocks: ordered.Copy(t.blocks), generation: t.generation, size: t.size}
 }
 
 // Size returns the size of the table.
@@ -138,13 +138,13 @@ func (t *Table) Replace(doc uint32, from, to List, listOf func(doc uint32) List)
 
 // From returns the blocks of all terms that are not less than minTerm, in order.
 func (t *Table) From(minTerm string) iter.Seq[Block] {
-	return func(yield func(Block) bool) { t.blocks.Ascend(emptyBlock(minTerm, 0), yield) }
+	return func(yield func(Block) bool) { ordered.Ascend(t.blocks, emptyBlock(minTerm, 0), yield) }
 }
 
 // Between returns the blocks of the terms from minTerm to maxTerm, inclusive.
 func (t *Table) Between(minTerm, maxTerm string) iter.Seq[Block] {
 	return func(yield func(Block) bool) {
-		t.blocks.Ascend(emptyBlock(minTerm, 0), func(b Block) bool { return b.Term <= maxTerm && yield(b) })
+		ordered.Ascend(t.blocks, emptyBlock(minTerm, 0), func(b Block) bool { return b.Term <= maxTerm && yield(b) })
 	}
 }
 

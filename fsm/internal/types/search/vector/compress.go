@@ -30,7 +30,7 @@ func compress(v Vector, f kernel.Format) Vector {
 		}
 	}
 	v.blob = string(blob)
-	v.square = ordered(compressedProduct(v, v, ""))
+	v.square = nanToInf(compressedProduct(v, v, ""))
 	return v
 }
 

@@ -3,8 +3,6 @@ package vector
 import (
 	"slices"
 
-	"github.com/tidwall/btree"
-
 	"github.com/redraftdb/redraft/fsm/internal/module"
 )
 
@@ -24,14 +22,15 @@ type editor struct {
 	ef int
 
 	byBlob   map[string]uint32 // maps each vector to its node
-	byHeight btree.Set[pair]   // all nodes, in the order that the method rank defines
-	unused   btree.Set[pair]   // the free ids below nodes.Len(), as the first and last id of each range
+	byHeight pairSet           // all nodes, in the order that the method rank defines
+	unused   pairSet           // the free ids below nodes.Len(), as the first and last id of each range
 
 	walk walk // reused for its buffers; its budget also pays for choosing links
 }
 
 func newEditor(g *graph, ef int) *editor {
-	return &editor{graph: g, ef: max(ef, g.m), byBlob: map[string]uint32{}, walk: walk{graph: g}}
+	return &editor{graph: g, ef: max(ef, g.m), byBlob: map[string]uint32{}, byHeight: newPairSet(), unused: newPairSet(),
+		walk: walk{graph: g}}
 }
 
 // update removes some vectors from a document and adds others, within a budget of roughly maxWork units. It returns the work done.
@@ -78,12 +77,12 @@ func (e *editor) insert(v Vector, doc uint32) (id uint32) {
 
 // takeID returns the lowest unused id, which the caller must use.
 func (e *editor) takeID() uint32 {
-	free, ok := e.unused.PopMin()
+	free, _, ok := e.unused.PopMin()
 	if !ok {
 		return uint32(e.nodes.Len())
 	}
 	if free.first() < free.second() {
-		e.unused.Insert(pairOf(free.first()+1, free.second()))
+		e.unused.Set(pairOf(free.first()+1, free.second()), struct{}{})
 	}
 	return free.first()
 }
@@ -125,7 +124,7 @@ func (e *editor) create(id uint32, v Vector, doc uint32, height int) {
 	e.nodes.Set(id, node{vector: v, first: doc, owners: 1})
 	e.links.Set(id, make([]links, height))
 	e.byBlob[v.blob] = id
-	e.byHeight.Insert(e.rank(id))
+	e.byHeight.Set(e.rank(id), struct{}{})
 	e.nodesChanged()
 }
 
@@ -157,14 +156,14 @@ func (e *editor) delete(id uint32) {
 func (e *editor) release(first, last uint32) {
 	e.nodes.Set(last, node{})
 	e.links.Set(last, nil)
-	e.unused.Insert(pairOf(first, last))
+	e.unused.Set(pairOf(first, last), struct{}{})
 }
 
 // rank orders nodes by descending height, and then by id. The first node in this order is the entry point.
 func (e *editor) rank(id uint32) pair { return pairOf(^uint32(e.height(id)), id) }
 
 func (e *editor) nodesChanged() {
-	highest, _ := e.byHeight.Min()
+	highest, _, _ := e.byHeight.Min()
 	e.entry = highest.second()
 	e.size = e.byHeight.Len()
 }

@@ -4,8 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/internal/paged"
 )
 
@@ -29,7 +28,7 @@ type graph struct {
 
 	nodes    paged.Array[node]
 	links    paged.Array[[]links] // by node, and then by layer; nil for an unused id
-	coOwners btree.Set[pair]      // node and document, for all owners but the first
+	coOwners pairSet              // node and document, for all owners but the first
 	entry    uint32               // where walks begin, if there are nodes
 
 	size, linkCount int
@@ -37,9 +36,9 @@ type graph struct {
 
 func newGraph(o Options) *graph {
 	if o.Algorithm == Vamana {
-		return &graph{space: newSpace(o), m: o.M, degree: o.M, vamana: true}
+		return &graph{space: newSpace(o), m: o.M, degree: o.M, vamana: true, coOwners: newPairSet()}
 	}
-	return &graph{space: newSpace(o), m: o.M, degree: 2 * o.M, layered: allLayered}
+	return &graph{space: newSpace(o), m: o.M, degree: 2 * o.M, layered: allLayered, coOwners: newPairSet()}
 }
 
 type node struct {
@@ -57,6 +56,12 @@ type pair uint64
 func pairOf(first, second uint32) pair { return pair(first)<<32 | pair(second) }
 func (p pair) first() uint32           { return uint32(p >> 32) }
 func (p pair) second() uint32          { return uint32(p) }
+
+// A pairSet is a sorted set of pairs.
+type pairSet = ordered.Map[pair, struct{}]
+
+//go:noinline
+func newPairSet() pairSet { return ordered.NewMap[pair, struct{}]() }
 
 // maxHeight is the maximum number of layers of a node.
 const maxHeight = 32
@@ -140,7 +145,7 @@ func withoutID(ids []uint32, id uint32) []uint32 {
 func (g *graph) owners(id uint32) iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
 		if n := g.nodes.Get(id); yield(n.first) && n.owners > 1 {
-			g.coOwners.Ascend(pairOf(id, 0), func(p pair) bool { return p.first() == id && yield(p.second()) })
+			ordered.AscendMap(g.coOwners, pairOf(id, 0), func(p pair, _ struct{}) bool { return p.first() == id && yield(p.second()) })
 		}
 	}
 }
@@ -148,7 +153,7 @@ func (g *graph) owners(id uint32) iter.Seq[uint32] {
 // addOwner adds another owner to a node.
 func (g *graph) addOwner(id, doc uint32) {
 	n := g.nodes.Get(id)
-	g.coOwners.Insert(pairOf(id, max(n.first, doc)))
+	g.coOwners.Set(pairOf(id, max(n.first, doc)), struct{}{})
 	g.nodes.Set(id, node{n.vector, min(n.first, doc), n.owners + 1})
 }
 
@@ -177,6 +182,6 @@ func (g *graph) freeze() *graph {
 	frozen := *g
 	frozen.nodes = g.nodes.Freeze()
 	frozen.links = g.links.Freeze()
-	frozen.coOwners = *g.coOwners.Copy()
+	frozen.coOwners = ordered.CopyMap(g.coOwners)
 	return &frozen
 }

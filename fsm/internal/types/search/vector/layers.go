@@ -56,7 +56,7 @@ func (e *editor) raise(id uint32, height int) {
 	}
 	e.byHeight.Delete(e.rank(id))
 	e.links.Set(id, slices.Concat(e.links.Get(id), make([]links, height-e.height(id))))
-	e.byHeight.Insert(e.rank(id))
+	e.byHeight.Set(e.rank(id), struct{}{})
 	e.nodesChanged()
 	e.connect(id, surroundings)
 }

@@ -99,7 +99,7 @@ func (g *Graph) Adopt(id uint32, layer int, targets []uint32, m module.Meter) bo
 // Copy returns an independent graph with the same contents. It does not change g.
 func (g *Graph) Copy() *Graph {
 	from := g.graph
-	to := &graph{space: from.space, m: from.m, degree: from.degree, layered: from.layered, linkCount: from.linkCount}
+	to := &graph{space: from.space, m: from.m, degree: from.degree, layered: from.layered, linkCount: from.linkCount, coOwners: newPairSet()}
 	c := &Graph{graph: to, editor: newEditor(to, 0), size: g.size}
 	var unlimited module.Tally
 	for id := range g.Nodes(0) {

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector/kernel"
 )
 
@@ -66,7 +67,7 @@ func (g *Graph) Vector(blob string) (v Vector, ok bool) {
 	if s.bits > 0 {
 		return Vector{blob: blob}, !kernel.HasBitsFrom(blob, s.bits)
 	}
-	v = Vector{blob, ordered(kernel.Sum(s.format, kernel.Product, blob, blob, ""))}
+	v = Vector{blob, nanToInf(kernel.Sum(s.format, kernel.Product, blob, blob, ""))}
 	return v, v.finite()
 }
 
@@ -236,6 +237,7 @@ func (g *Graph) Fork() *Graph {
 	forked := *g.graph
 	forked.nodes = g.graph.nodes.Fork()
 	forked.links = g.graph.links.Fork()
+	forked.coOwners = ordered.CopyFrozenMap(g.graph.coOwners)
 	e := *g.editor
 	e.graph = &forked
 	e.walk = walk{graph: &forked}

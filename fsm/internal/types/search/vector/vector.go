@@ -21,7 +21,7 @@ func (o Options) FromBlob(b []byte) (Vector, error) {
 	}
 	format := kernel.Format(o.Element)
 	blob := string(b)
-	v := Vector{blob, ordered(kernel.Sum(format, kernel.Product, blob, blob, ""))}
+	v := Vector{blob, nanToInf(kernel.Sum(format, kernel.Product, blob, blob, ""))}
 	if o.Compressed {
 		v = compress(v, format)
 	}
@@ -85,13 +85,13 @@ func (s space) distance(a, b Vector, nextBlob string) float64 {
 	case s.bits > 0:
 		return s.round(float64(2*kernel.DifferingBits(a.blob, b.blob)) / float64(s.bits))
 	case s.metric == L2 && !s.compressed: // this may be finite even though the squares of a and b overflow
-		return ordered(kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, nextBlob))
+		return nanToInf(kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, nextBlob))
 	case !a.finite() || !b.finite():
 		return math.Inf(1)
 	case s.metric == IP:
-		return ordered(s.round(1 - s.product(a, b, nextBlob)))
+		return nanToInf(s.round(1 - s.product(a, b, nextBlob)))
 	case s.metric == Cosine:
-		return ordered(s.round(1 - s.round(cosine(s.product(a, b, nextBlob), a.square, b.square))))
+		return nanToInf(s.round(1 - s.round(cosine(s.product(a, b, nextBlob), a.square, b.square))))
 	}
 	return s.round(max(0, a.square+b.square-float64(2*s.product(a, b, nextBlob))))
 }
@@ -136,8 +136,8 @@ func (s space) round(x float64) float64 {
 	return float64(float32(x))
 }
 
-// ordered replaces NaN with +Inf, because NaN is unordered and its bits depend on the CPU.
-func ordered(x float64) float64 {
+// nanToInf replaces NaN with +Inf, because NaN is unordered and its bits depend on the CPU.
+func nanToInf(x float64) float64 {
 	if math.IsNaN(x) {
 		return math.Inf(1)
 	}

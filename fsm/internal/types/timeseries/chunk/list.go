@@ -5,9 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidwall/btree"
-
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 )
 
 // The work of the operations on a List, in the units of package call.
@@ -27,13 +26,13 @@ const (
 // The methods that have a Meter may be stopped by it, and then leave the list in an invalid state. So call them on a copy.
 type List struct {
 	open        Chunk
-	closed      *tree // never changed, except by the method that has made it; may be nil
-	closedLen   int   // samples
+	closed      tree // never changed, except by the method that has made it; may be nil
+	closedLen   int  // samples
 	closedBytes int64
 }
 
 // A tree maps the time of each chunk's first sample to the chunk.
-type tree = btree.Map[int64, *Chunk]
+type tree = ordered.Map[int64, *Chunk]
 
 // NewList returns an empty list. If raw is set, it does not compress its samples.
 func NewList(raw bool) List { return List{open: Chunk{raw: raw}} }
@@ -68,9 +67,9 @@ func (l *List) Copy() List {
 // ownTree must be called before l.closed is changed.
 func (l *List) ownTree() {
 	if l.closed == nil {
-		l.closed = new(tree)
+		l.closed = ordered.NewMap[int64, *Chunk]()
 	} else {
-		l.closed = l.closed.Copy()
+		l.closed = ordered.CopyMap(l.closed)
 	}
 }
 
@@ -109,7 +108,7 @@ func (l *List) chunkFor(time int64) (found *Chunk) {
 		return &l.open
 	}
 	_, found, _ = l.closed.Min()
-	l.closed.Descend(time, func(_ int64, c *Chunk) bool {
+	ordered.DescendMap(l.closed, time, func(_ int64, c *Chunk) bool {
 		found = c
 		return false
 	})
@@ -121,7 +120,7 @@ func (l *List) Chunks(from int64) iter.Seq[*Chunk] {
 	return func(yield func(*Chunk) bool) {
 		more := true
 		if first := l.chunkFor(from); first != &l.open {
-			l.closed.Ascend(first.first.Time, func(_ int64, c *Chunk) bool {
+			ordered.AscendMap(l.closed, first.first.Time, func(_ int64, c *Chunk) bool {
 				more = yield(c)
 				return more
 			})
@@ -163,7 +162,7 @@ func (l *List) descend(from, to int64, work module.Meter, yield func(Sample) boo
 		return c.first.Time > from
 	}
 	if visit(0, &l.open) && l.closed != nil {
-		l.closed.Descend(to, visit)
+		ordered.DescendMap(l.closed, to, visit)
 	}
 }
 
