@@ -282,7 +282,7 @@ faults: ## FAULTS_RUNS (100) runs of FAULTS_FOR (30s) with processes under fault
 SHORT_FAULTS := $(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 30m ./cmd/faults -faults.seed $(COMMIT_NUMBER)
 
 # LATEST_RELEASE is the last of harness.Releases.
-LATEST_RELEASE := 469785a3
+LATEST_RELEASE := debbec15
 RELEASE_BIN    := .cache/release-$(LATEST_RELEASE)/redraft
 
 $(RELEASE_BIN):

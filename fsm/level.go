@@ -21,6 +21,7 @@ const (
 	LevelModules    = call.LevelModules
 	LevelOnce       = call.LevelOnce
 	LevelProduction = call.LevelProduction
+	LevelDefaults   = call.LevelDefaults
 )
 
 // SetLevel returns the item that raises the feature level. Every member must support the new level.

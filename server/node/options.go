@@ -16,7 +16,7 @@ import (
 )
 
 // Version is the version of redraft that INFO shows, unless Process.Version names another.
-const Version = "0.3.0-dev"
+const Version = "0.4.0-dev"
 
 // Options are the settings of a node. Most programs set only Config and Log.
 type Options struct {

@@ -81,12 +81,15 @@ const (
 	//     query.Options.Basic, request.Settings). New indexes have text.UnicodeTokenizer. Groups score by the statistics of the cluster, and the
 	//     graph of SVS-VAMANA gets upper layers (vector.Index.AddLayers).
 	LevelProduction = 12
+
+	// LevelDefaults corrects the results that were wrong with default settings.
+	LevelDefaults = 13
 )
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 12 is final: a further change needs level 13.
-const NewestLevel = LevelProduction
+// Level 13 is not final: no release has it yet.
+const NewestLevel = LevelDefaults
 
 // HasRedis8 reports whether commands take the options that LevelRedis8 adds. Below that level such an option is an unknown word.
 func (ctx *Context) HasRedis8() bool { return ctx.State.Level >= LevelRedis8 }

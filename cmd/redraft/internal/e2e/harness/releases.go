@@ -16,7 +16,7 @@ type Release struct {
 
 // Releases returns all releases, the oldest first.
 func Releases() []Release {
-	return []Release{{"c8b68ba", 0}, Version01(), {"469785a3", fsm.LevelOnce}}
+	return []Release{{"c8b68ba", 0}, Version01(), {"469785a3", fsm.LevelOnce}, {"debbec15", fsm.LevelProduction}}
 }
 
 // Version01 returns version 0.1.0. Its nodes have no INFO overview, and forward no RAFT commands.
