@@ -1,7 +1,7 @@
 package policy
 
 import (
-	"bytes"
+	"maps"
 	"os/exec"
 	"slices"
 	"strings"
@@ -15,21 +15,34 @@ func TestTreesAreCompiledOnce(t *testing.T) {
 	owners := []string{"fsm/blocked", "fsm/internal/idempotence", "fsm/keyspace", "fsm/value/stream", search + "catalog", search + "index",
 		search + "lexicon", search + "posting", search + "vector", "fsm/internal/types/timeseries/chunk", "fsm/internal/types/vectorset"}
 
-	list := exec.Command("go", "list", "-export", "-f", "{{.ImportPath}} {{.Export}}", "./fsm/...")
-	list.Dir = repository
-	archives, err := list.Output()
+	packages := map[string]string{} // by archive
+	for line := range strings.Lines(goOutput(t, "list", "-export", "-f", "{{.ImportPath}} {{.Export}}", "./fsm/...")) {
+		name, archive, _ := strings.Cut(strings.TrimSpace(line), " ")
+		packages[archive] = strings.TrimPrefix(name, module)
+	}
+	var compilers []string
+	nm := slices.AppendSeq([]string{"tool", "nm", "-sort", "none"}, maps.Keys(packages))
+	for line := range strings.Lines(goOutput(t, nm...)) {
+		if strings.Contains(line, " T github.com/tidwall/btree.") && strings.HasSuffix(line, ").nodeSplit\n") {
+			archive := line[:strings.IndexAny(line, "(:")]
+			compilers = append(compilers, packages[archive])
+		}
+	}
+	slices.Sort(owners)
+	slices.Sort(compilers)
+	compilers = slices.Compact(compilers)
+	if !slices.Equal(compilers, owners) {
+		t.Errorf("these packages compile B-trees:\n%s\nwant only\n%s", compilers, owners)
+	}
+}
+
+func goOutput(t *testing.T, args ...string) string {
+	t.Helper()
+	cmd := exec.Command("go", args...)
+	cmd.Dir = repository
+	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("go list: %v", err)
+		t.Fatalf("go %s %s: %v", args[0], args[1], err)
 	}
-	for line := range strings.Lines(string(archives)) {
-		name, archive, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(line), module), " ")
-		symbols, err := exec.Command("go", "tool", "nm", archive).Output()
-		if err != nil {
-			t.Fatalf("go tool nm of %s: %v", name, err)
-		}
-		compiles := bytes.Contains(symbols, []byte(").nodeSplit\n"))
-		if owns := slices.Contains(owners, name); compiles != owns {
-			t.Errorf("package %s compiles a B-tree: got %t, want %t", name, compiles, owns)
-		}
-	}
+	return string(out)
 }
