@@ -9,6 +9,10 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 LDFLAGS := -s -w
 # The linker drops debug information, so the compiler need not make any.
 BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
+# The tests, the programs that they build and the linters all compile as `make build` does, so each package is compiled once. Only the
+# race detector needs a second build. The compiler and the linker trade memory for CPU time.
+SHARED_FLAGS := $$GOFLAGS $(BUILD_FLAGS) '-toolexec=env GOGC=400'
+GO_SHARED := CGO_ENABLED=0 GOFLAGS="$(SHARED_FLAGS)" $(GO)
 IMAGE   ?= redraft
 FUZZTIME ?= 60s
 FUZZFLAGS ?=
@@ -58,7 +62,8 @@ help: ## list the targets
 
 .PHONY: build
 build: ## build bin/redraft, a static binary
-	CGO_ENABLED=0 $(GO) build $(BUILD_FLAGS) -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/redraft
+	@echo 'Building $(BIN). Each package is listed as it is compiled; the first build has several hundred, and takes a few minutes.'
+	@$(GO_SHARED) build -v -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/redraft
 
 .PHONY: run
 run: build ## start a node on 127.0.0.1:6379, its data in ./data
@@ -92,10 +97,6 @@ image: build ## build the container image from the binary
 
 # --- tests -------------------------------------------------------------------------------------
 
-# The tests, the programs that they build and the linters all compile as `make build` does, so each package is compiled once. Only the
-# race detector needs a second build. The compiler and the linker trade memory for CPU time.
-SHARED_FLAGS := $$GOFLAGS $(BUILD_FLAGS) '-toolexec=env GOGC=400'
-GO_SHARED := CGO_ENABLED=0 GOFLAGS="$(SHARED_FLAGS)" $(GO)
 GO_RACE   := CGO_ENABLED=1 GOFLAGS="$(SHARED_FLAGS)" $(GO)
 GO_TEST   := $(GO_SHARED) test -vet=off
 E2E       := ./cmd/redraft/internal/e2e
@@ -228,14 +229,14 @@ determinism: ## DETERMINISM_COMMANDS (200000) random commands on two machines, o
 
 # Both builds use the program of the working tree, so BASE need not have it. The two runs go side by side.
 .PHONY: compare-fsm
-compare-fsm: ## check that package fsm behaves as in the commit BASE, on ENTRIES (100000) random entries at each of four feature levels
+compare-fsm: ## check that package fsm behaves as in the commit BASE, on ENTRIES (100000) random entries at each of five feature levels
 	@test -n '$(BASE)' || { echo 'usage: make compare-fsm BASE=<commit> [ENTRIES=n]' >&2; exit 2; }
 	@set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
 	  git archive -o "$$source/base.tar" '$(BASE)'; \
 	  tar -x -f "$$source/base.tar" -C "$$source"; \
 	  rm -rf "$$source/$(FSMDIGEST)"; \
 	  mkdir -p "$$source/$(FSMDIGEST)" $(COMPARED); \
-	  cp $(FSMDIGEST)/*.go "$$source/$(FSMDIGEST)"; \
+	  cp -r $(FSMDIGEST)/. "$$source/$(FSMDIGEST)"; \
 	  $(GO_SHARED) build -C "$$source" -buildvcs=false -o '$(CURDIR)/$(COMPARED)/base' ./$(FSMDIGEST)
 	@$(GO_SHARED) build -buildvcs=false -o $(COMPARED)/tree ./$(FSMDIGEST)
 	@cd $(COMPARED) || exit; status=0; \
