@@ -8,6 +8,8 @@
 //	fsmdigest -entries 100000
 //	fsmdigest -entries 100000 -levels 11 -show 20001-20500
 //
+// With -record it also writes the entries and their digests to files, which later versions replay in TestReleasedEntries.
+//
 // The program must compile against earlier commits, so it uses only exported names of released packages. Its output must depend on
 // nothing but its flags and the behaviour of fsm, so it has one goroutine, reads no clock, and never iterates over a map.
 //
@@ -37,6 +39,7 @@ type options struct {
 	seed    uint64
 	levels  []uint64
 	shown   span
+	record  string
 }
 
 // A span is a range of entries, including both ends. Entries are numbered from 1, so the zero span contains no entry.
@@ -47,11 +50,12 @@ func (s span) contains(entry int) bool { return s.first <= entry && entry <= s.l
 func (s span) overlaps(other span) bool { return s.first <= other.last && other.first <= s.last }
 
 func main() {
-	o := options{levels: []uint64{0, 5, 11, fsm.NewestLevel}}
+	o := options{levels: []uint64{0, 5, 11, 12, fsm.NewestLevel}}
 	flag.IntVar(&o.entries, "entries", 100_000, "number of entries at each feature level")
 	flag.Uint64Var(&o.seed, "seed", 1, "seed of all random choices")
-	flag.Func("levels", "comma-separated `list` of feature levels (default 0,5,11,newest)", o.parseLevels)
+	flag.Func("levels", "comma-separated `list` of feature levels (default 0,5,11,12,newest)", o.parseLevels)
 	flag.Func("show", "print every observation of the entries `first-last`, and skip the other episodes", o.parseShown)
+	flag.StringVar(&o.record, "record", "", "write the entries to `name`"+entriesExtension+", and their digests to name"+digestsExtension)
 	flag.Parse()
 	if flag.NArg() > 0 || o.entries < 1 {
 		flag.Usage()
@@ -97,6 +101,10 @@ func run(o options, w io.Writer) error {
 		return err
 	}
 	showing := o.shown != span{}
+	var log *entryLog
+	if o.record != "" {
+		log = new(entryLog)
+	}
 	for _, level := range o.levels {
 		var total digests
 		for first := 1; first <= o.entries; first += episodeEntries {
@@ -106,7 +114,8 @@ func run(o options, w io.Writer) error {
 			}
 			r := newRecorder(entries, o.shown, out)
 			d := newDice(o.seed, level<<48|uint64(first))
-			newEpisode(newWorld(r, d, table), level).run()
+			newEpisode(newWorld(r, d, table, log), level).run()
+			log.endCluster()
 			total.add(r.digests())
 			_, _ = fmt.Fprintf(out, "level %d entries %d-%d %v\n", level, entries.first, entries.last, r.digests()) // Flush reports an error
 			err = out.Flush()
@@ -118,7 +127,11 @@ func run(o options, w io.Writer) error {
 			_, _ = fmt.Fprintf(out, "level %d total %v\n", level, total) // Flush reports an error
 		}
 	}
-	return out.Flush()
+	err = out.Flush()
+	if err != nil || log == nil {
+		return err
+	}
+	return saveRecording(o.record, log.entries, table)
 }
 
 // must panics on an error from a call that cannot fail on a correct machine.

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redraftdb/redraft/cmd/internal/fsmdigest/recording"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
@@ -165,7 +166,9 @@ func (n *node) applyEntry(items [][]byte, sinks []any) (applied int) {
 	n.index++
 	n.recorder.nextEntry()
 	n.record(topicItems, "entry", n.index, n.term, n.now, items)
-	applied = m.Apply(n.index, n.term, n.now, n.Uint64(), items, sinks)
+	seed := n.Uint64()
+	n.log.add(recording.Entry{Group: n.group, Index: n.index, Term: n.term, Time: n.now, Seed: seed, Items: items})
+	applied = m.Apply(n.index, n.term, n.now, seed, items, sinks)
 	n.record(topicCalls, "applied", applied, m.Clock(), m.Due(), m.Used(), fsm.TokenBytes(m), m.UploadedBytes(), m.Room(), m.BuildsIndexes())
 	position, note := m.LastFlush()
 	if note != nil {

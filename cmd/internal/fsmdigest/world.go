@@ -10,6 +10,7 @@ type world struct {
 	dice
 	recorder *recorder
 	table    *command.Table
+	log      *entryLog
 	now      int64  // the leaders' clock, in ms since the epoch
 	serial   uint64 // the last number that unique has returned
 
@@ -17,8 +18,8 @@ type world struct {
 	payloads [][]byte // recent replies to DUMP, for RESTORE
 }
 
-func newWorld(r *recorder, d dice, table *command.Table) *world {
-	return &world{dice: d, recorder: r, table: table, now: 1_700_000_000_000, tag: "a", payloads: [][]byte{[]byte("damaged")}}
+func newWorld(r *recorder, d dice, table *command.Table, log *entryLog) *world {
+	return &world{dice: d, recorder: r, table: table, log: log, now: 1_700_000_000_000, tag: "a", payloads: [][]byte{[]byte("damaged")}}
 }
 
 // unique returns a number that it has not returned before.

@@ -446,7 +446,8 @@ func testImports() map[string][]string {
 		"cmd/internal/gotest":         nil,
 		"cmd/redraft/internal/policy": nil,
 		"cmd/internal/fsmdigest": {"fsm", "fsm/acl", "fsm/changefeed", "fsm/clustermap", "fsm/command", "fsm/command/usage", "fsm/logitem",
-			"fsm/ownership", "fsm/reply", "fsm/slots", "fsm/watch"}, // released packages only, so that it compiles against earlier commits
+			"fsm/ownership", "fsm/reply", "fsm/slots", "fsm/watch", "cmd/internal/fsmdigest/recording"}, // so that it compiles against earlier commits
+		"cmd/internal/fsmdigest/recording": {"fsm", "fsm/command", "fsm/reply"},
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
 			"cmd/redraft/internal/cli", "cmd/redraft/internal/subcommands",
 			"cmd/redraft/internal/encryption/encryptiontest", "cmd/redraft/internal/objects", "cmd/redraft/internal/objects/objectstest",

@@ -71,9 +71,9 @@ var (
 )
 
 // versionLevels has the newest feature level of each version that has written directories. A version is named by its commit,
-// or by its level if the directories were added in the commit that made the level final.
-var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6, "level7": 7,
-	"level8": 8, "level9": 9, "level10": 10, "level11": 11, "level12": 12}
+// or by its level if no release has that level.
+var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "1fcac00": 5, "level6": 6, "level7": 7,
+	"level8": 8, "level9": 9, "level10": 10, "469785a3": 11, "debbec15": 12}
 
 var directoriesSeed = flag.Int("directories.seed", 0, "1 or 2 chooses a half of the old data directories; 0 means a random one")
 
@@ -135,11 +135,7 @@ func openOldDirectory(t *harness.T, name, archive string) {
 	p := t.NewNode("node1")
 	questions, files := unpack(t, archive, p.Dir())
 	checkNames(t, files, version, content)
-	for i, q := range questions {
-		if versionLevels[version] < 8 && slices.Contains(q.Command, "lua-max-steps") { // its earlier default rises with the feature level
-			questions[i].Answer = strings.Replace(q.Answer, "100000000", "500000000", 1)
-		}
-	}
+	raiseDefaults(questions, versionLevels[version])
 	p.Start().Ready()
 	compareAnswers(t, p, questions)
 	p.Must("SET", "number", "42") // writes the value that the key already has
@@ -150,6 +146,15 @@ func openOldDirectory(t *harness.T, name, archive string) {
 	if strings.HasPrefix(content, "spread") {
 		finishGathering(t, p)
 		compareAnswers(t, p, questions)
+	}
+}
+
+// raiseDefaults changes the answers of a version whose default for lua-max-steps rises with the feature level.
+func raiseDefaults(questions []question, level int) {
+	for i, q := range questions {
+		if level < fsm.LevelSizes && slices.Contains(q.Command, "lua-max-steps") {
+			questions[i].Answer = strings.Replace(q.Answer, "100000000", "500000000", 1)
+		}
 	}
 }
 

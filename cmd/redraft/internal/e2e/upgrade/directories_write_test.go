@@ -470,6 +470,12 @@ func (w *directoryWriter) questions() (list []question) {
 // archive packs the node's directory and the commands with their replies. The node must not be running.
 func (w *directoryWriter) archive(content string, questions []question) {
 	w.t.Helper()
+	w.pack(w.node.Dir(), filepath.Join(directories, w.name+"-"+content+".tar.bz2"), questions)
+}
+
+// pack writes a file for [unpack].
+func (w *directoryWriter) pack(data, to string, questions []question) {
+	w.t.Helper()
 	dir := w.t.TempDir()
 	answers, err := json.MarshalIndent(questions, "", " ")
 	if err != nil {
@@ -478,15 +484,15 @@ func (w *directoryWriter) archive(content string, questions []question) {
 	if err := os.WriteFile(filepath.Join(dir, "answers.json"), answers, 0o600); err != nil {
 		w.t.Fatal(err)
 	}
-	to, err := filepath.Abs(filepath.Join(directories, w.name+"-"+content+".tar.bz2"))
+	to, err = filepath.Abs(to)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		w.t.Fatal(err)
 	}
-	_, said, status := w.t.Execute(nil, "tar", "-cjf", to, "--owner=0", "--group=0", "--transform=s,^node1,data,",
-		"-C", dir, "answers.json", "-C", filepath.Dir(w.node.Dir()), "node1")
+	_, said, status := w.t.Execute(nil, "tar", "-cjf", to, "--owner=0", "--group=0", "--transform=s,^"+filepath.Base(data)+",data,",
+		"-C", dir, "answers.json", "-C", filepath.Dir(data), filepath.Base(data))
 	if status != 0 {
 		w.t.Fatal(said)
 	}
