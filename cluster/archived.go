@@ -95,6 +95,7 @@ func ApplyArchived(m Machine, e archive.Entry, skipped []string, maxTimestamp in
 			err = fmt.Errorf("entry %s cannot be applied: %v", name, cause)
 		}
 	}()
+	times := head.AppendTimes(nil)
 	items, _ = apply.PrepareEntry(m, &head, e.Term, items)
 	switch {
 	case head.Timestamp > maxTimestamp:
@@ -102,7 +103,7 @@ func ApplyArchived(m Machine, e archive.Entry, skipped []string, maxTimestamp in
 	case slices.Contains(skipped, name):
 		m.Skip(e.Index, e.Term, name)
 	default:
-		m.Apply(e.Index, e.Term, head.Timestamp, head.Seed, items, make([]any, len(items)))
+		m.ApplyAt(e.Index, e.Term, head.Timestamp, times, head.Seed, items, make([]any, len(items)))
 	}
 	return false, nil
 }

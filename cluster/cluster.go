@@ -60,19 +60,21 @@ package cluster
 
 import "io"
 
-// Machine is the replicated state to which entries are applied. Apply, Advance, Skip, Snapshot and Restore are called from one
+// Machine is the replicated state to which entries are applied. ApplyAt, Advance, Skip, Snapshot and Restore are called from one
 // goroutine at a time. The other methods may be called from any goroutine at any time.
 //
 // A Machine that sends data to other groups may have a method MovingOut() bool, which must not block. While it returns true, the node skips
 // the early snapshot that it takes of a quiet Machine. Snapshots that are due for other reasons are still taken.
 type Machine interface {
-	// Apply applies a committed entry: its items in order, with the leader's timestamp in ms since the epoch and a random seed.
+	// ApplyAt applies a committed entry: its items in order, with the leader's timestamp in ms since the epoch and a random seed.
+	// times[i] is when the leader received item i, in µs since the epoch. That may be before the previous entry's timestamp. times is empty
+	// for the first entry of a term, and below feature level 13.
 	// sinks[i] is the destination for the reply to item i, as passed to Propose or Forward on this node. It is nil unless that caller is
-	// still waiting. items and sinks are valid only during the call. A panic stops the node.
+	// still waiting. times, items and sinks are valid only during the call. A panic stops the node.
 	//
-	// Apply returns how many items it has applied: at least one, unless there are none. If the items are too expensive to apply in one
-	// entry, Apply stops early, at the same item on every node. The node that proposed the entry then proposes the remaining items again.
-	Apply(index, term uint64, timestamp int64, seed uint64, items [][]byte, sinks []any) (applied int)
+	// ApplyAt returns how many items it has applied: at least one, unless there are none. If the items are too expensive to apply in one
+	// entry, it stops early, at the same item on every node. The node that proposed the entry then proposes the remaining items again.
+	ApplyAt(index, term uint64, timestamp int64, times []int64, seed uint64, items [][]byte, sinks []any) (applied int)
 	// Advance moves the applied index to an entry that does not concern the Machine.
 	Advance(index, term uint64)
 	// Applied returns the index and the term of the last entry that was applied or skipped.

@@ -127,7 +127,7 @@ func (n *Node) createFirstStores(dir string) error {
 	if item := n.options.NodeItem(n.id, n.options.ClientAddr); item != nil {
 		items = append(items, item)
 	}
-	m.Apply(index, term, max(m.Clock(), n.options.WallClock().UnixMilli()), rand.Uint64(), items, make([]any, len(items)))
+	m.ApplyAt(index, term, max(m.Clock(), n.options.WallClock().UnixMilli()), nil, rand.Uint64(), items, make([]any, len(items)))
 
 	if err := storage.Create(dir, n.storageOptions(), term, ""); err != nil {
 		return err

@@ -23,7 +23,7 @@ func withFirstData(o Options, load func() error) Options {
 			if err := load(); err != nil {
 				return err
 			}
-			m.Apply(1, 1, 1, 0, [][]byte{[]byte("first=data")}, make([]any, 1))
+			m.ApplyAt(1, 1, 1, nil, 0, [][]byte{[]byte("first=data")}, make([]any, 1))
 			return nil
 		}}, nil
 	}

@@ -31,6 +31,9 @@ import (
 // levelRequests is the feature level from which nodes support requests (proposal.Request) and entries that name their term.
 const levelRequests = 3
 
+// levelTimes is the feature level from which entries have the times of their items (entry.Times).
+const levelTimes = 13
+
 // knowsRequests reports whether m has reached levelRequests.
 func knowsRequests(m Machine) bool {
 	level, _ := m.FeatureLevels()

@@ -88,11 +88,11 @@ type slowMachine struct {
 	slow atomic.Bool
 }
 
-func (m *slowMachine) Apply(index, term uint64, timestamp int64, seed uint64, items [][]byte, sinks []any) int {
+func (m *slowMachine) ApplyAt(index, term uint64, timestamp int64, times []int64, seed uint64, items [][]byte, sinks []any) int {
 	if m.slow.Load() {
 		time.Sleep(reporting.ReplayPoll)
 	}
-	return m.testMachine.Apply(index, term, timestamp, seed, items, sinks)
+	return m.testMachine.ApplyAt(index, term, timestamp, times, seed, items, sinks)
 }
 
 // TestReplayIsShown: a node that takes long to apply its log after a start shows how far it is.

@@ -140,7 +140,7 @@ func newTestMachine() *testMachine {
 	return &testMachine{state: testState{Values: map[string]string{}}}
 }
 
-func (m *testMachine) Apply(index, term uint64, timestamp int64, _ uint64, items [][]byte, local []any) int {
+func (m *testMachine) ApplyAt(index, term uint64, timestamp int64, _ []int64, _ uint64, items [][]byte, local []any) int {
 	m.applying.Lock()
 	defer m.applying.Unlock()
 	if d := m.applyTime.Load(); d > 0 {

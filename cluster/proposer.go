@@ -54,6 +54,12 @@ func (g *proposalGroup) Apply(data []byte, timeout time.Duration) raft.ApplyFutu
 // NamesTerms reports whether the feature level is high enough for entries to include their term.
 func (g *proposalGroup) NamesTerms() bool { return knowsRequests(g.machine) }
 
+// TimesItems reports whether the feature level is high enough for entries to include the times of their items.
+func (g *proposalGroup) TimesItems() bool {
+	level, _ := g.machine.FeatureLevels()
+	return level >= levelTimes
+}
+
 // Due returns the timestamp at which the Machine needs an entry even if nobody proposes one.
 func (g *proposalGroup) Due() int64 { return g.machine.Due() }
 

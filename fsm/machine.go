@@ -50,6 +50,11 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	return m.core().Apply(index, term, stamp, seed, items, sinks)
 }
 
+// ApplyAt is Apply for an entry that says when each item was proposed: times[i] is the time of items[i], in µs since the epoch.
+func (m *Machine) ApplyAt(index, term uint64, stamp int64, times []int64, seed uint64, items [][]byte, sinks []any) (applied int) {
+	return m.core().ApplyAt(index, term, stamp, times, seed, items, sinks)
+}
+
 // Advance sets the index and the term of an entry that has no items, such as a change of the cluster's configuration.
 func (m *Machine) Advance(index, term uint64) { m.core().Advance(index, term) }
 

@@ -50,7 +50,7 @@ func (a *testApplier) awaitRelease(time.Duration) {
 	}
 }
 
-func (a *testApplier) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, sinks []any) (applied int) {
+func (a *testApplier) ApplyAt(index, term uint64, stamp int64, times []int64, seed uint64, items [][]byte, sinks []any) (applied int) {
 	a.mu.Lock()
 	discards, delay, jump := a.discards, a.delay, a.clockJump
 	a.clockJump = 0
@@ -62,7 +62,10 @@ func (a *testApplier) Apply(index, term uint64, stamp int64, seed uint64, items 
 		return len(items)
 	}
 	time.Sleep(delay)
-	return a.Machine.Apply(index, term, stamp+jump.Milliseconds(), seed, items, sinks)
+	if jump != 0 {
+		times = nil // the items then have the entry's timestamp
+	}
+	return a.Machine.ApplyAt(index, term, stamp+jump.Milliseconds(), times, seed, items, sinks)
 }
 
 // cloneItems returns a deep copy of items.

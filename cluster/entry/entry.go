@@ -15,7 +15,8 @@ import (
 
 const (
 	version1 = 1 // without Head.Term and Head.Sources
-	version2 = 2
+	version2 = 2 // without Head.Times
+	version3 = 3
 	headSize = 1 + 1 + 5*8
 
 	// ChecksumSize is the size of the checksum at the end of an entry, in bytes.
@@ -30,6 +31,7 @@ var (
 	ErrLong       = errors.New("the entry has bytes left over")
 	ErrChecksum   = errors.New("the entry's checksum is wrong: its bytes are not those that were proposed")
 	ErrSources    = errors.New("the entry's sources do not match its items")
+	ErrTimes      = errors.New("the entry's times do not match its items")
 	ErrIndex      = errors.New("another entry is in its place")
 	ErrUnreadable = errors.New("the entry cannot be read from this disk")
 )
@@ -49,6 +51,8 @@ type Head struct {
 	Term uint64
 	// Sources say which items other nodes have forwarded. They are in the order of the items. If Term is 0, there are none.
 	Sources []Source
+	// Times say when the items were proposed. They are either empty or cover all items. If Term is 0, they are empty.
+	Times Times
 }
 
 // A Source says that consecutive items of an entry were forwarded by another node, as part of one request. That node learns the outcome of
@@ -78,6 +82,7 @@ func Size(head Head, items [][]byte) int {
 	size := headSize + uvarintSize(uint64(len(items))) + ChecksumSize
 	if head.Term != 0 {
 		size += (1+len(head.Sources)*5)*binary.MaxVarintLen64 + uvarintSize(uint64(len(head.Sources)))
+		size += uvarintSize(uint64(len(head.Times))) + len(head.Times)
 	}
 	for _, item := range items {
 		size += uvarintSize(uint64(len(item))) + len(item)
@@ -88,12 +93,15 @@ func Size(head Head, items [][]byte) int {
 // uvarintSize returns the number of bytes of n as a varint.
 func uvarintSize(n uint64) int { return (bits.Len64(n|1) + 6) / 7 }
 
-// Append appends an entry to dst. It allocates only to grow dst. If head.Term is 0, it writes format version 1, which all versions of the
-// program can read.
+// Append appends an entry to dst. It allocates only to grow dst. It writes the lowest version of the format that has room for
+// the head's fields, so that older versions of the program can read the entry.
 func Append(dst []byte, head Head, items [][]byte) []byte {
 	start := len(dst)
 	version := byte(version1)
-	if head.Term != 0 {
+	switch {
+	case head.Term != 0 && len(head.Times) > 0:
+		version = version3
+	case head.Term != 0:
 		version = version2
 	}
 	dst = append(dst, version, 0)
@@ -102,9 +110,13 @@ func Append(dst []byte, head Head, items [][]byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, head.Sequence)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(head.Timestamp))
 	dst = binary.LittleEndian.AppendUint64(dst, head.Seed)
-	if version == version2 {
+	if version >= version2 {
 		dst = binary.AppendUvarint(dst, head.Term)
 		dst = appendSources(dst, head.Sources)
+	}
+	if version >= version3 {
+		dst = binary.AppendUvarint(dst, uint64(len(head.Times)))
+		dst = append(dst, head.Times...)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(items)))
 	for _, item := range items {
@@ -133,7 +145,7 @@ func Decode(data []byte, dst [][]byte) (Head, [][]byte, error) {
 	if len(data) < headSize+1+ChecksumSize {
 		return head, dst, ErrShort
 	}
-	if data[0] != version1 && data[0] != version2 {
+	if data[0] < version1 || data[0] > version3 {
 		return head, dst, ErrVersion
 	}
 	body := data[:len(data)-ChecksumSize]
@@ -152,16 +164,30 @@ func Decode(data []byte, dst [][]byte) (Head, [][]byte, error) {
 		Seed:        binary.LittleEndian.Uint64(body[34:]),
 	}
 	rest := body[headSize:]
-	if data[0] == version2 {
+	if data[0] >= version2 {
 		var err error
 		rest, err = head.decodeSources(rest)
 		if err != nil {
 			return head, dst, err
 		}
 	}
+	if data[0] >= version3 {
+		size, n := binary.Uvarint(rest)
+		if n <= 0 || size > uint64(len(rest)-n) {
+			return head, dst, ErrShort
+		}
+		end := n + int(size)
+		head.Times = rest[n:end:end]
+		rest = rest[end:]
+	}
 	items, err := decodeItems(rest, dst)
-	if err == nil && !head.fits(len(items)-len(dst)) {
+	count := len(items) - len(dst)
+	switch {
+	case err != nil:
+	case !head.fits(count):
 		err = ErrSources
+	case data[0] >= version3 && (head.Term == 0 || !head.Times.cover(count)):
+		err = ErrTimes
 	}
 	return head, items, err
 }

@@ -115,7 +115,7 @@ func TestRefusals(t *testing.T) {
 		data []byte
 		want error
 	}{
-		"version":        {changed(0, 3), ErrVersion},
+		"version":        {changed(0, 4), ErrVersion},
 		"flags":          {changed(1, 1), ErrFlags},
 		"no items":       {changed(headSize, 1), ErrShort},
 		"too many items": {seal(append(bytes.Clone(body[:headSize]), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 0)), ErrShort},

@@ -26,10 +26,11 @@ const (
 // The proposer's mutex guards it until done is closed.
 type Batch struct {
 	items     [][]byte
-	sinks     []any // one per item; nil where the session no longer waits
-	size      int   // the total size of the items, in bytes
-	starts    []int // the index of the first item of each proposal
-	abandoned []int // the values in starts whose proposals no session waits for any more
+	sinks     []any           // one per item; nil where the session no longer waits
+	size      int             // the total size of the items, in bytes
+	starts    []int           // the index of the first item of each proposal
+	arrivals  []time.Duration // when each proposal was made, relative to created
+	abandoned []int           // the values in starts whose proposals no session waits for any more
 	sequence  uint64
 	created   time.Time
 	state     batchState
@@ -38,6 +39,8 @@ type Batch struct {
 	// leadership is the leadership in which the proposals were made. They are refused if it ends before the batch is sent.
 	leadership *Leadership
 	sources    []entry.Source // the requests of other nodes among the proposals
+
+	fewArrivals [4]time.Duration // the first storage of arrivals
 
 	// othersQueued is the number of proposals in the queue just before the sessions learned the outcome. A later count could include their
 	// next proposals, and batchDelay would wait for writers that do not exist.
@@ -65,7 +68,9 @@ type rest struct {
 }
 
 func newBatch(l *Leadership) *Batch {
-	return &Batch{state: queued, created: time.Now(), done: make(chan struct{}), leadership: l}
+	b := &Batch{state: queued, created: time.Now(), done: make(chan struct{}), leadership: l}
+	b.arrivals = b.fewArrivals[:0]
+	return b
 }
 
 // Sinks returns the sink of each item, nil where no session waits. Only the applier may call it, between Take and Finish.
@@ -87,7 +92,25 @@ func (b *Batch) add(items [][]byte, sinks []any, size int) int {
 	}
 	b.size += size
 	b.starts = append(b.starts, at)
+	b.arrivals = append(b.arrivals, time.Since(b.created))
 	return at
+}
+
+// end returns the index after the last item of the i-th proposal.
+func (b *Batch) end(i int) int {
+	if i+1 < len(b.starts) {
+		return b.starts[i+1]
+	}
+	return len(b.items)
+}
+
+// appendTimes appends the times of the proposals to dst. stamp is the reading from which the entry has its timestamp.
+func (b *Batch) appendTimes(dst entry.Times, stamp *Reading) entry.Times {
+	created := stamp.Fraction - stamp.At.Sub(b.created)
+	for i, start := range b.starts {
+		dst = dst.Append(b.end(i)-start, created+b.arrivals[i])
+	}
+	return dst
 }
 
 // isFinished reports whether the outcome is final. It needs no mutex.

@@ -23,6 +23,7 @@ func (testGroup) BeginTerm(*Leadership) ([][]byte, error)      { return nil, nil
 func (testGroup) Apply([]byte, time.Duration) raft.ApplyFuture { return nil }
 func (testGroup) Due() int64                                   { return 0 }
 func (testGroup) Clock() int64                                 { return 0 }
+func (testGroup) TimesItems() bool                             { return false }
 func (testGroup) NamesTerms() bool                             { return false }
 func (testGroup) Fatal(error)                                  {}
 func (testGroup) TransferStuck()                               {}

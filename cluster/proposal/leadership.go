@@ -34,6 +34,7 @@ type Leadership struct {
 // Reading is a timestamp in ms since the epoch, and the moment at which it was current.
 type Reading struct {
 	Timestamp int64
+	Fraction  time.Duration // how far the time was into that millisecond, if that is known
 	At        time.Time
 }
 
@@ -44,6 +45,7 @@ func (r *Reading) Now() int64 { return r.Timestamp + time.Since(r.At).Millisecon
 // the given Clocks report.
 func (r *Reading) Continued(clocks Clocks) int64 {
 	c := newClock(r.Timestamp)
+	c.now += r.Fraction
 	elapsed := time.Since(r.At)
 	return c.next(elapsed, nearestAt(clocks, c.unadjusted(elapsed), r.At.Add(elapsed)))
 }
@@ -93,7 +95,7 @@ func (l *Leadership) nextTimestamp() int64 {
 	now := time.Now()
 	elapsed := now.Sub(l.clockStart)
 	timestamp := l.clock.next(elapsed, nearestAt(l.clocks, l.clock.unadjusted(elapsed), now))
-	l.last.Store(&Reading{Timestamp: timestamp, At: now})
+	l.last.Store(&Reading{Timestamp: timestamp, Fraction: l.clock.now % time.Millisecond, At: now})
 	return timestamp
 }
 

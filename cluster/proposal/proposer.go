@@ -50,6 +50,8 @@ type Group interface {
 	Apply(data []byte, timeout time.Duration) raft.ApplyFuture
 	// NamesTerms reports whether all nodes understand entries in which entry.Head.Term is set.
 	NamesTerms() bool
+	// TimesItems reports whether all nodes understand entries in which entry.Head.Times is set.
+	TimesItems() bool
 	// Due returns the timestamp, in ms, at which the machine needs an entry even if nobody proposes one, or 0 for never.
 	Due() int64
 	// Clock returns the machine's clock, as a timestamp in ms.
@@ -96,6 +98,7 @@ type Proposer struct {
 	incarnation uint64 // random for each start, so that entries from an earlier run are not mistaken for new ones
 	requests    Requests
 	wake        chan struct{}
+	times       entry.Times // a buffer that only Run uses
 
 	mu            sync.Mutex
 	queue         []*Batch // not sent yet, in order

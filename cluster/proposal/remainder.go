@@ -12,7 +12,7 @@ import (
 //
 //   - The rest of the proposal that was cut in two goes to the end of the queue. So a long pipeline of expensive
 //     commands does not hold everybody else up.
-//   - The proposals after that one go to the front of the queue.
+//   - The proposals after that one go to the front of the queue, and keep their times.
 //   - If a session has given up its proposal, the rest of it is dropped: it would be applied after what the session has sent since. An
 //     abandoned proposal that comes wholly after the cut is dropped too, if a later entry is already in flight.
 //
@@ -57,12 +57,10 @@ func (p *Proposer) requeueFollowingLocked(b *Batch) {
 	overtaken := b.sequence != p.lastSequence
 	b.moved = map[int]int{}
 	for i, begin := range b.starts {
-		end := len(b.items)
-		if i+1 < len(b.starts) {
-			end = b.starts[i+1]
-		}
+		end := b.end(i)
 		if begin >= b.remainderEnd && begin < end && !(overtaken && slices.Contains(b.abandoned, begin)) { // see the top of this file
 			b.moved[begin] = following.addFrom(b, begin, end)
+			following.arrivals[len(following.arrivals)-1] = b.arrivals[i] - following.created.Sub(b.created)
 		}
 	}
 	if len(following.items) > 0 {

@@ -48,6 +48,10 @@ func (p *Proposer) apply(b *Batch, l *Leadership) raft.ApplyFuture {
 		head.Term = l.Term()
 		head.Sources = b.sources
 	}
+	if p.group.TimesItems() {
+		p.times = b.appendTimes(p.times[:0], l.last.Load())
+		head.Times = p.times
+	}
 	data := entry.Append(make([]byte, 0, entry.Size(head, b.items)), head, b.items)
 	p.space.Proposed(len(data))
 	return p.group.Apply(data, enqueueTimeout)

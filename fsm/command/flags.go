@@ -2,7 +2,7 @@ package command
 
 // Flags say what a command may do and when it may run. Most come from Redis. RunInMulti and the flags after it replace
 // checks that Redis makes for specific commands, and do not appear in COMMAND INFO.
-type Flags uint32
+type Flags uint64
 
 const (
 	// Write: changes the data set; goes through the log.
@@ -74,6 +74,8 @@ const (
 	// Amplifies: may store far more bytes than its arguments contain, so it checks first that there is room for them (COPY,
 	// SETRANGE). A command that needs that much memory only while it runs also has the flag (LMOVE, SPOP).
 	Amplifies
+	// DatesSamples: may store data under the time of its arrival, and loses data if two such times are equal (TS.ADD).
+	DatesSamples
 )
 
 // flagWords are the words of COMMAND INFO in the order in which it shows them. Flags without a word are not shown.

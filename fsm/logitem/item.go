@@ -9,6 +9,8 @@
 //	              1<<37: the client imports data from another server (feature level 9)
 //	              1<<38: the user follows (feature level 10)
 //	              1<<39: the ticket follows (feature level 12)
+//	              1<<40: the arrival follows (feature level 13)
+//	arrival       only with 1<<40
 //	origin        the author, only with 1<<32
 //	number        how many items follow, only with 1<<36
 //	byte string   the name of the user, only with 1<<38
@@ -37,7 +39,8 @@ const (
 	flagImports   = 1 << 37
 	flagUser      = 1 << 38
 	flagTicket    = 1 << 39
-	flags         = flagAuthor | flagTracked | flagPartial | flagTravels | flagFollowing | flagImports | flagUser | flagTicket
+	flagArrival   = 1 << 40
+	flags         = flagAuthor | flagTracked | flagPartial | flagTravels | flagFollowing | flagImports | flagUser | flagTicket | flagArrival
 
 	maxDatabase  = 1 << 31
 	maxFollowing = 1 << 30
@@ -70,6 +73,8 @@ type Header struct {
 	User string
 	// Ticket is set for a command that another node has relayed, from feature level 12 on.
 	Ticket Ticket
+	// Arrival says when the client's node received the command. It counts only in an item that is not nested, and needs feature level 13.
+	Arrival Arrival
 }
 
 // Append appends the item of a command to dst.
@@ -116,10 +121,18 @@ func (h Header) appendHeader(dst []byte, numArgs uint64) []byte {
 	if h.Ticket.IsSet() {
 		dbAndFlags |= flagTicket
 	}
+	if h.Arrival.IsSet() {
+		dbAndFlags |= flagArrival
+	}
 	if h.Author != nil {
-		dst = h.Author.Append(binary.AppendUvarint(dst, dbAndFlags|flagAuthor))
-	} else {
-		dst = binary.AppendUvarint(dst, dbAndFlags)
+		dbAndFlags |= flagAuthor
+	}
+	dst = binary.AppendUvarint(dst, dbAndFlags)
+	if h.Arrival.IsSet() {
+		dst = h.Arrival.Append(dst)
+	}
+	if h.Author != nil {
+		dst = h.Author.Append(dst)
 	}
 	if h.Following > 0 {
 		dst = binary.AppendUvarint(dst, uint64(h.Following))
@@ -162,6 +175,12 @@ func Read(item []byte, args [][]byte) (Header, [][]byte, error) {
 // readHeader reads the header and the number of arguments. numArgs is 0 if the header is invalid.
 func readHeader(r *wire.Reader) (h Header, numArgs uint64) {
 	dbAndFlags := r.Uvarint()
+	if dbAndFlags&flagArrival != 0 {
+		h.Arrival = ReadArrival(r)
+		if !h.Arrival.IsSet() {
+			return h, 0
+		}
+	}
 	if dbAndFlags&flagAuthor != 0 {
 		o := ReadOrigin(r)
 		h.Author = &o

@@ -27,6 +27,13 @@ func (c *Conn) ReadAhead() (gone bool) {
 	return c.readUpTo(limit)
 }
 
+// ReadBacklog is like ReadAhead, but stops at 256 KiB, the size of the query buffer of a client that pipelines.
+func (c *Conn) ReadBacklog() {
+	if c.authenticated.Load() {
+		c.readUpTo(min(maxBuffer, c.options.Limits.Load().MaxQuery))
+	}
+}
+
 // pendingBytes returns the number of bytes in the query buffer that Commands has not returned.
 func (c *Conn) pendingBytes() int { return len(c.buf) - c.framer.start }
 

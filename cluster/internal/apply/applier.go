@@ -30,7 +30,7 @@ var errSkipped = errors.New("the entry was left out, as the operators wanted")
 
 // Machine is the state machine to which entries are applied. cluster.Machine documents the methods.
 type Machine interface {
-	Apply(index, term uint64, timestamp int64, seed uint64, items [][]byte, sinks []any) (applied int)
+	ApplyAt(index, term uint64, timestamp int64, times []int64, seed uint64, items [][]byte, sinks []any) (applied int)
 	Advance(index, term uint64)
 	Applied() (index, term uint64)
 	Clock() int64
@@ -81,6 +81,7 @@ type Applier struct {
 	stopped atomic.Bool // after a fatal error nothing more is applied
 	slow    slowEntry
 	items   [][]byte // reused by each entry
+	times   []int64  // likewise
 	sinkBuf []any    // reused for the sinks of entries that other nodes have proposed
 }
 
@@ -131,6 +132,7 @@ func (a *Applier) Apply(l *raft.Log) any {
 		return nil
 	}
 	a.items = items
+	a.times = head.AppendTimes(a.times[:0])
 	items, outdated := PrepareEntry(a.Machine, &head, l.Term, items)
 	if outdated && b != nil {
 		a.Proposer.Fail(b, a.State.NotLeader())
@@ -138,7 +140,7 @@ func (a *Applier) Apply(l *raft.Log) any {
 	}
 	began := time.Now()
 	a.slow.begin(l.Index, began)
-	applied := a.Machine.Apply(l.Index, l.Term, head.Timestamp, head.Seed, items, a.sinks(b, &head, len(items)))
+	applied := a.Machine.ApplyAt(l.Index, l.Term, head.Timestamp, a.times, head.Seed, items, a.sinks(b, &head, len(items)))
 	a.slow.end()
 	a.OnApply(l.Index, head.Timestamp)
 	now := time.Now()

@@ -29,6 +29,9 @@ const (
 	clockRetryPause = 50 * time.Millisecond
 	// skipPeriod is how long after a join or an election the time in a lagging log may skip forward to the agreed time.
 	skipPeriod = time.Minute
+	// readingError is how wide the agreed range is in a fast network, because clocks are read in whole ms. Within such a range, a leader
+	// follows its own clock. So the TIME of its scripts agrees with what its other clients see.
+	readingError = 2 * time.Millisecond
 )
 
 // Clocks determines the time from the wall clocks of all members of the cluster, with or without a vote. All groups of the node
@@ -143,7 +146,14 @@ func (c *Clocks) Nearest(t time.Duration) time.Duration {
 		return time.Duration(c.WallClock().UnixNano())
 	}
 	now := c.Elapsed()
-	return now + c.agreed.Load().Nearest(t-now)
+	agreed := c.agreed.Load()
+	if agreed.Latest-agreed.Earliest <= readingError {
+		own := time.Duration(c.WallClock().UnixNano()) - now
+		if agreed.Nearest(own) == own {
+			return now + own
+		}
+	}
+	return now + agreed.Nearest(t-now)
 }
 
 // SkipTo implements proposal.Clocks. The node that created the cluster knew only its own clock, which may have been behind. So the log's

@@ -111,13 +111,13 @@ type beforeFlush struct {
 	flush *cluster.KeptFlush
 }
 
-// Apply implements cluster.Machine.
-func (m beforeFlush) Apply(index, term uint64, timestamp int64, seed uint64, items [][]byte, sinks []any) int {
+// ApplyAt implements cluster.Machine.
+func (m beforeFlush) ApplyAt(index, term uint64, timestamp int64, times []int64, seed uint64, items [][]byte, sinks []any) int {
 	if index == m.flush.Index {
 		if queues, ok := m.Machine.(interface{ HoldBackFlushes() }); ok { // the flush may have been logged in an earlier entry
 			queues.HoldBackFlushes()
 		}
 		items = items[:min(m.flush.Item, len(items))]
 	}
-	return m.Machine.Apply(index, term, timestamp, seed, items, sinks)
+	return m.Machine.ApplyAt(index, term, timestamp, times, seed, items, sinks)
 }

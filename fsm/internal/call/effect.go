@@ -11,6 +11,7 @@ type Effects struct {
 	Wanted     bool // the machine collects effects; otherwise the handler need not prepare any
 	Incomplete bool // the handler has changed more than its effects say
 	Commands   Commands
+	Clock      int64 // if not 0, the command has the same effect again only if it runs at this time, in ms since the epoch
 }
 
 // Effect adds an effect of the running command to ctx.Result.Effects. Call it only if ctx.Result.Effects.Wanted is set. A long argument

@@ -10,7 +10,9 @@ import (
 // databases, but do not assign to its fields.
 type State struct {
 	Databases   []*keyspace.Database
-	Clock       int64              // the last entry's timestamp, ms since the epoch
+	Clock       int64              // the time of the running item, or else the last entry's timestamp, in ms since the epoch
+	Arrival     int64              // when the running item arrived, in µs since the epoch; 0 between items and below LevelDefaults
+	SampleTime  int64              // like Arrival, but in ms, and possibly too early; see logitem.Arrival.Estimate
 	Level       uint64             // the feature level; see level.go
 	Seed        uint64             // seeds all hash functions; taken from the first entry, and 0 before that
 	Blocked     *blocked.Commands  // the blocking commands that are waiting

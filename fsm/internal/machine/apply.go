@@ -25,19 +25,27 @@ const (
 // Apply returns how many items it has run. It stops once the entry has reached its work limit, and the remaining items
 // must be proposed again. An entry in which an item was refused does not end early; see the type refusals.
 func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]byte, local []any) (applied int) {
+	return m.ApplyAt(index, term, stamp, nil, seed, items, local)
+}
+
+// ApplyAt is Apply for an entry that says when each item was proposed: times[i] is the time of items[i], in µs since the epoch. Items
+// without a time count as proposed at stamp.
+func (m *Machine) ApplyAt(index, term uint64, stamp int64, times []int64, seed uint64, items [][]byte, local []any) (applied int) {
 	m.lockForEntry()
 	defer m.mu.Unlock()
 	if index <= m.state.Index {
 		panic(fmt.Sprintf("fsm: entry %d applied after entry %d", index, m.state.Index))
 	}
-	m.beginEntry(index, term, stamp, seed)
+	m.entry.times = itemTimes{stamp: stamp, proposed: times}
+	m.beginEntry(index, term, m.beginsAt(items), seed)
 	applied = m.applyItems(items, local)
+	m.state.AdvanceClock(stamp)
 	m.entry.Item = applied // for what Hooks.AfterItems runs
 	m.endEntry()
 	return applied
 }
 
-// beginEntry does everything that precedes the items of an entry.
+// beginEntry does everything that precedes the items of an entry. stamp is the result of beginsAt.
 func (m *Machine) beginEntry(index, term uint64, stamp int64, seed uint64) {
 	m.setTerm(term)
 	m.published.index.Store(index)
@@ -90,6 +98,7 @@ func (m *Machine) applyItem(item []byte, refused bool) {
 	e.Growth.Begin(m.state)
 	e.FirstGrowth = e.Growth
 	item, e.Shortage = headroom.UnwrapShortage(item)
+	m.arrive(item)
 	m.timing.start(e.Out)
 
 	budget := m.state.ItemWork()
@@ -103,6 +112,7 @@ func (m *Machine) applyItem(item []byte, refused bool) {
 	e.Work -= e.writer.Budget
 	e.pipeline.work += budget - e.writer.Budget
 	m.EndUnit()
+	m.leave()
 	m.timing.lap(e.Out)
 }
 
@@ -113,6 +123,7 @@ func (m *Machine) endEntry() {
 	e.forgetRefusals()
 	m.callHooks(func(h *Hooks) func() { return h.AfterItems })
 	e.Out = nil
+	e.times = itemTimes{}
 	e.Growth = headroom.Growth{}
 	e.FirstGrowth = headroom.Growth{}
 	e.Shortage = headroom.NoShortage

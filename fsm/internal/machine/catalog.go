@@ -63,7 +63,7 @@ func Commands(components []Component) []*command.Spec {
 		}
 		all = append(all, specs...)
 	}
-	core := slices.Concat(parameterCommands(), levelCommands(), sharedCommands(), digestCommands(), refusalCommands())
+	core := slices.Concat(parameterCommands(), levelCommands(), sharedCommands(), digestCommands(), refusalCommands(), timeCommands())
 	wrapHandlers(core, recheckingIdle)
 	all = append(all, core...)
 	wrapHandlers(all, keptInGroup0)

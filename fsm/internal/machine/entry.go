@@ -24,6 +24,7 @@ type Entry struct {
 	writer    *Context // for the items; reused because of its buffers
 	inner     *Context // for items that are arguments of other items
 	replies   int64    // bytes of the replies that count toward the memory limit; see call.Context.KeepReply
+	times     itemTimes
 	refusals  refusals
 	pipeline  pipeline
 	footprint Footprint // reused, so that checking an item does not allocate

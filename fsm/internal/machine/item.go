@@ -95,6 +95,9 @@ func (m *Machine) CheckItem(item []byte) error {
 	if (h.Travels || h.Following > 0) && !m.HasLevel(call.LevelPipelines) {
 		return fmt.Errorf("fsm: the flags of an item need feature level %d", call.LevelPipelines)
 	}
+	if h.Arrival.IsSet() && !m.HasLevel(call.LevelDefaults) {
+		return fmt.Errorf("fsm: the arrival of an item needs feature level %d", call.LevelDefaults)
+	}
 	if h.User != "" && !m.HasLevel(call.LevelModules) {
 		return fmt.Errorf("fsm: the user of an item needs feature level %d", call.LevelModules)
 	}

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -34,6 +35,7 @@ type reads struct {
 	following sync.Mutex   // serializes Follow; locked before Machine.mu
 	memory    ReadMemory   // nil for no limit
 	clockLag  func() int64 // see SetClockLag; may be nil
+	estimate  atomic.Int64 // the last result of estimateTime
 }
 
 // A Call is a command for Read, with its results.
@@ -50,6 +52,10 @@ type Call struct {
 	Interrupted func() bool // reports whether to stop a script; nil for never
 	// IgnoresHolds lets the command read keys that a pending cross-group transaction will write. Such a read is not linearizable.
 	IgnoresHolds bool
+	// Time is what TIME returns in the command's script: the reply to a ReserveTime item that this machine has applied. If it is 0, TIME
+	// returns this node's estimate of the time in the log, or abandons the script if StopsAtTime is set.
+	Time        int64
+	StopsAtTime bool
 
 	// Then, if not nil, is called after the command has been answered and before the lock is released. So no entry is applied
 	// between the command and Then. It must not call the machine. For a command that runs on a view, Then is called when the view is taken,
@@ -74,6 +80,8 @@ type Call struct {
 	// Abandoned is set if the command runs a script, and the script called a command that writes. Nothing was changed or
 	// answered. The command must be proposed (scripting.ForScript).
 	Abandoned bool
+	// WantedTime is set along with Abandoned if the script was stopped by StopsAtTime, and not by a write.
+	WantedTime bool
 	// Refused is set if the machine does not own the slot of one of the keys, or if a key is held. The command was not answered, and Read has
 	// returned without running the remaining ones. It is also set after Unload. If Unload stops a script or a transaction, the caller must discard
 	// the partial reply in Out.

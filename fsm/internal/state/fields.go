@@ -38,6 +38,7 @@ const (
 	fieldIndex   = "redraft-index"
 	fieldTerm    = "redraft-term"
 	fieldClock   = "redraft-clock"
+	fieldTime    = "redraft-last-time" // left out while it is 0
 	fieldSeed    = "redraft-seed"
 	fieldExpired = "redraft-expired"
 	fieldEvicted = "redraft-evicted"
@@ -84,6 +85,9 @@ func (st *State) headFields() (f fields) {
 	f.add(fieldDigest, strconv.FormatUint(st.Digest.Index, 10)+" "+st.Digest.Hex)
 	if st.Level > 0 {
 		f.addNumber(FieldLevel, st.Level)
+	}
+	if st.LastTime != 0 {
+		f.addNumber(fieldTime, uint64(st.LastTime))
 	}
 	return f
 }
@@ -160,6 +164,9 @@ func (st *State) loadOwnField(name, text string) (err error) {
 		clock, err = parseNumber(text)
 		st.Clock = int64(clock)
 		st.UpdateAccessTime()
+	case fieldTime:
+		st.LastTime, err = strconv.ParseInt(text, 10, 63)
+		st.ScriptTime = st.LastTime
 	case fieldExpired:
 		st.Expired, err = parseNumber(text)
 	case fieldEvicted:

@@ -26,6 +26,7 @@ type State struct {
 	Skipped     []string // the names of the entries that operators have told the nodes to skip
 	Expired     uint64   // keys deleted because they had expired
 	Evicted     uint64   // keys evicted
+	LastTime    int64    // the latest time that NewTime has returned, here or in a group that this one follows, in µs since the epoch
 	Settings    settings.Values
 	Shared      SharedCounters
 	Users       *acl.Users // always includes the default user
@@ -39,6 +40,7 @@ type State struct {
 
 	// These fields are not replicated.
 	AccessTime keyspace.Access // the access time for keys that are used at the current Clock
+	ScriptTime int64           // no script of an entry has had a later time than this, in µs since the epoch
 	Unloaded   *Dropped        // not nil if the keys were dropped to make room for a snapshot
 	Format     uint64          // the version of the redraft-* fields in the snapshot that was read; 0 if another server wrote it
 
@@ -68,6 +70,8 @@ func New(schema *Schema) *State {
 func (st *State) Fork() *State {
 	fork := &State{schema: st.schema, Settings: st.Settings, Users: st.Users, ClusterMap: st.ClusterMap, Ownership: st.Ownership}
 	fork.State = call.State{Clock: st.Clock, Level: st.Level, Seed: st.Seed, Guarded: st.Guarded}
+	fork.LastTime = st.LastTime
+	fork.ScriptTime = st.ScriptTime
 	fork.addSections()
 	return fork
 }

@@ -30,6 +30,7 @@ type Member struct {
 
 var (
 	_ core.Cluster      = (*Member)(nil)
+	_ core.Timekeeper   = (*Member)(nil)
 	_ core.Poller       = (*Member)(nil)
 	_ core.SlowAsker    = (*Member)(nil)
 	_ core.DataLimiter  = (*Member)(nil)

@@ -20,15 +20,23 @@ func (rep *Reporter) ServerCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "time", Summary: "Return the current server time", Since: "2.6.0", Group: "server", Complexity: "O(1)",
 			Flags: command.Loading | command.Stale | command.Fast, Tips: []string{"nondeterministic_output"},
-			Handler: session.Handler(timeCommand), InScript: fsm.TimeInScript},
+			Handler: session.Handler(rep.timeCommand), InScript: fsm.TimeInScript},
 		{Name: "role", Summary: "Return whether this node is the leader or a follower, and its replication state", Since: "2.8.12",
 			Group: "server", Complexity: "O(1)", Flags: command.NoScript | command.Loading | command.Stale | command.Fast,
 			Categories: dangerous, Handler: session.Handler(rep.roleCommand)},
 	}
 }
 
-func timeCommand(_ session.Caller, _ [][]byte, out reply.Sink) {
+// clockTolerance is how far this node's clock may be from the time in the log before TIME distrusts it.
+const clockTolerance = time.Second
+
+// timeCommand answers with this node's clock, unless that is wrong. Clients compute expiry times from the reply, and compare it with the
+// times that scripts have stored. So it must agree with the time in the log.
+func (rep *Reporter) timeCommand(_ session.Caller, _ [][]byte, out reply.Sink) {
 	now := time.Now()
+	if logTime, known := rep.Node.LogTime(); known && logTime.Sub(now).Abs() > clockTolerance {
+		now = logTime
+	}
 	out.Array(2)
 	out.Text(strconv.FormatInt(now.Unix(), 10))
 	out.Text(strconv.Itoa(now.Nanosecond() / 1000))

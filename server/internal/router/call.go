@@ -40,9 +40,10 @@ type Call struct {
 	part   *part  // set for one group's share of a transaction that spans groups
 	alarm  []byte // see setAlarm
 
-	ticket    logitem.Ticket // of the latest attempt to relay the call, if it has one; see tickets.go
-	gathering *gathering     // set once a call on all keys has been split
-	deadline  time.Time      // when the timeout of a blocking command ends; see timeout.go
+	arrival   logitem.Arrival // see NoteArrival
+	ticket    logitem.Ticket  // of the latest attempt to relay the call, if it has one; see tickets.go
+	gathering *gathering      // set once a call on all keys has been split
+	deadline  time.Time       // when the timeout of a blocking command ends; see timeout.go
 }
 
 // A Task runs a call in this node's copy of the call's group. It writes one reply to out, or calls out.RefuseSlot. If it changes call.Args

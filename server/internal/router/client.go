@@ -71,6 +71,7 @@ type Client struct {
 	Outbox   *push.Outbox      // messages that have not been sent
 	Deadline *deadline.Context // context for requests to the cluster
 	Delays   Delays
+	Input    InputWatcher                   // nil if nobody needs to know when the client's next commands arrive
 	Waited   time.Duration                  // total time that does not count as execution time of commands
 	Blocked  atomic.Pointer[groups.Blocked] // what the client waits for, or nil
 

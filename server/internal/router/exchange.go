@@ -216,12 +216,17 @@ func (x *exchange) awaitPart() relay.Part {
 			continue
 		}
 		ctx := x.client.Deadline.Begin(relayCheck)
+		input := x.client.inputWatcher(!x.readsOnly && !x.blocking)
+		input.Watch()
+		arrived := false
 		select {
 		case <-x.stream.Arrivals():
+			arrived = true
 		case <-ctx.Done():
-			if ctx.Err() == context.Canceled || x.shouldGiveUp() {
-				x.stream.Close()
-			}
+		}
+		input.Unwatch()
+		if !arrived && (ctx.Err() == context.Canceled || x.shouldGiveUp()) {
+			x.stream.Close()
 		}
 		x.client.Deadline.End()
 	}

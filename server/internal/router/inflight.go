@@ -55,6 +55,8 @@ func (r *Request) awaitProposals() {
 	if r.ctx.Err() != nil { // the request has timed out, which counts as a delay whatever the cause
 		c.Delays.Add(c.Deadline.Began())
 	}
+	input := c.inputWatcher(r.mayWaitLong())
+	input.Watch()
 	// A forwarded proposal is resent only while a goroutine waits for it, so it must not be held up by a group without a leader. It
 	// therefore gets its own goroutine, unless it is in the first batch.
 	ownGoroutine := func(i int) bool { return i > 0 && r.batches[i].local.proposal.WasForwarded() }
@@ -70,6 +72,7 @@ func (r *Request) awaitProposals() {
 		}
 	}
 	r.waiters.Wait()
+	input.Unwatch()
 	c.Deadline.End()
 	r.ctx = nil
 	for _, b := range r.batches {

@@ -270,6 +270,11 @@ func (t *copyTarget) fillProposal() {
 			t.items = logitem.AppendTicketed(t.items, item, call.ticket)
 			item = slices.Clip(t.items[start:])
 		}
+		if arrival := t.arrivalOf(call); arrival.IsSet() && logitem.ArrivalOf(item) != arrival {
+			start := len(t.items)
+			t.items = logitem.AppendArrived(t.items, item, arrival)
+			item = slices.Clip(t.items[start:])
+		}
 		p.Frame.Items = append(p.Frame.Items, item)
 		call.state = sent
 	}
@@ -293,6 +298,7 @@ func (t *copyTarget) encode(call *Call, following int) []byte {
 		h.Travels = call.kind == readKind
 		h.Following = following
 		h.Ticket = call.ticket
+		h.Arrival = t.arrivalOf(call)
 		t.items = h.Append(t.items, call.Args)
 	case following > 0:
 		t.items = logitem.AppendFollowed(t.items, call.item, following)

@@ -44,7 +44,10 @@ func (t *relayTarget) prepare() {
 		failAll(calls, errs.Failure(errs.RelayTooLong(size, relay.MaxCommands)))
 		return
 	}
+	input := c.inputWatcher(t.batch.request.writes > 0 && !blocking)
+	input.Watch()
 	t.exchange = c.openExchange(t.batch.number)
+	input.Unwatch()
 	if t.batch.request.needsWatcher(t.batch.number) && !t.exchange.isWatching() {
 		refuseAll(calls, errs.SlotMoving)
 		return

@@ -18,6 +18,7 @@ const (
 	relayedPart    = "redraft-transaction-part" // makes it a part of a transaction; see part.append
 	relayedAlarm   = "redraft-alarm"            // turns it into an alarm; see Call.setAlarm
 	relayedTickets = "redraft-tickets"          // its logitem.Ticket. The calls after it have the following numbers
+	relayedArrival = "redraft-arrival"          // its logitem.Arrival
 )
 
 // relayedCommands returns the commands to send to a member for the given calls. ticket is the result of issueTickets.
@@ -36,6 +37,9 @@ func relayedCommands(calls []*Call, ticket logitem.Ticket) relay.Commands {
 		}
 		if call.token != nil {
 			commands = append(commands, [][]byte{[]byte(relayedToken), call.token.Token[:]})
+		}
+		if call.arrival.IsSet() {
+			commands = append(commands, [][]byte{[]byte(relayedArrival), call.arrival.Append(nil)})
 		}
 		if call.alarm != nil {
 			commands = append(commands, [][]byte{[]byte(relayedAlarm), call.alarm})
@@ -57,9 +61,10 @@ var beginTransaction = resp.DecodeCommand([]byte(BeginTransaction))
 type Preamble struct {
 	Part []byte // describes the part that the command ends, for Call.SetPart; may be nil
 
-	token  *fsm.Token
-	alarm  []byte         // describes the alarm that the command stands for
-	ticket logitem.Ticket // of the call that the command belongs to
+	token   *fsm.Token
+	arrival logitem.Arrival
+	alarm   []byte         // describes the alarm that the command stands for
+	ticket  logitem.Ticket // of the call that the command belongs to
 }
 
 // Read reports whether a command belongs to the preamble, and if so whether it is valid.
@@ -73,6 +78,10 @@ func (p *Preamble) Read(args [][]byte) (belongs, valid bool) {
 		token, ok := fsm.ParseToken(arg)
 		p.token = &token
 		return true, ok
+	case relayedArrival:
+		r := wire.NewReader(arg)
+		p.arrival = logitem.ReadArrival(&r)
+		return true, r.Done()
 	case relayedTickets:
 		r := wire.NewReader(arg)
 		p.ticket = logitem.ReadTicket(&r)
@@ -88,6 +97,7 @@ func (p *Preamble) Complete(call *Call) (valid bool) {
 	if p.token != nil {
 		call.setToken(*p.token)
 	}
+	call.arrival = p.arrival
 	valid = p.alarm == nil || call.Info == nil || call.setAlarm(p.alarm)
 	*p = Preamble{ticket: p.ticket}
 	if p.ticket.IsSet() {

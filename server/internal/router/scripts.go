@@ -14,7 +14,7 @@ import (
 
 // On the leader, a script that may write is first run as a read. Most scripts that find nothing to do finish there, and need no log entry.
 // At the script's first write, the read is abandoned without any effect, and the script goes through the log. For followers, see
-// followerTriesScripts.
+// followerTriesScripts. For scripts that call TIME, see scripttime.go.
 
 // placeScript decides whether a script is proposed immediately (logged), or tried as a read (stays).
 func (t *copyTarget) placeScript(call *Call, afterWrite bool) traits {
@@ -74,24 +74,39 @@ func readScript(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		call.fail(errs.Failure(problem))
 		return
 	}
-	running := c.node.Scripts.Begin(script.Spec.Script == command.ByFunction, false, script.Args)
-	reads := []fsm.Call{{Interrupted: c.node.Interrupted(running)}}
-	c.setRead(&reads[0], script, out)
-	g.Machine.Read(0, rand.Uint64(), reads)
-	c.node.Scripts.End(running)
-	switch read := &reads[0]; {
-	case running.Killed() && (read.Abandoned || read.Refused): // the script did not notice the kill, and would run again
+	read, killed := c.runScript(g, script, scriptTime{fromLog: c.takesTimeFromLog(g, level)}, out)
+	mayBeLogged := !hint.ReadsOnly && g.TakesWrites() && !g.IsShort()
+	if read.WantedTime && !mayBeLogged && !killed {
+		reserved, ok := c.reserveTime(g, call, out)
+		if !ok {
+			return
+		}
+		read, killed = c.runScript(g, script, reserved, out)
+	}
+	switch {
+	case killed && (read.Abandoned || read.Refused): // the script did not notice the kill, and would run again
 		out.Error(errs.ScriptKilled)
 	case read.Refused:
 		out.RefuseSlot()
 	case read.Abandoned:
 		call.traits |= logged
 	default:
-		scriptCache{c, g}.replicate(read)
+		scriptCache{c, g}.replicate(&read)
 	}
 	if !hint.ReadsOnly {
 		c.node.ScriptWrites.Record(hint.Name, call.has(logged))
 	}
+}
+
+// runScript runs a script as a read. killed reports that SCRIPT KILL was meant to stop it.
+func (c *Client) runScript(g *groups.Copy, script *Call, time scriptTime, out *output.Buffer) (_ fsm.Call, killed bool) {
+	running := c.node.Scripts.Begin(script.Spec.Script == command.ByFunction, false, script.Args)
+	reads := []fsm.Call{{Interrupted: c.node.Interrupted(running)}}
+	c.setRead(&reads[0], script, out)
+	time.giveTo(reads)
+	g.Machine.Read(0, rand.Uint64(), reads)
+	c.node.Scripts.End(running)
+	return reads[0], running.Killed()
 }
 
 // scriptSeesShard reports whether a call runs a script whose commands on all keys may cover only its group. It returns false for a relayed

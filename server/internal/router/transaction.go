@@ -153,14 +153,27 @@ func (t *copyTarget) vouch(call *Call) (watched []byte, unchanged bool) {
 
 // readTransaction is the Task that runs a transaction without writes, under one lock and at the client's consistency level.
 func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
+	wantedTime := c.readTransactionAt(g, call, scriptTime{fromLog: c.takesTimeFromLog(g, c.ReadLevel(g.Leads()))}, out)
+	if !wantedTime {
+		return
+	}
+	reserved, ok := c.reserveTime(g, call, out)
+	if ok {
+		c.readTransactionAt(g, call, reserved, out)
+	}
+}
+
+// readTransactionAt is one attempt of readTransaction. If one of the scripts needs a time from the log, it writes no reply and returns true.
+func (c *Client) readTransactionAt(g *groups.Copy, call *Call, at scriptTime, out *output.Buffer) (wantedTime bool) {
 	reads := make([]fsm.Call, len(call.Queue))
 	for i := range call.Queue {
 		c.setRead(&reads[i], scriptCache{c, g}.prepare(&call.Queue[i], false), out)
 	}
+	at.giveTo(reads)
 	if len(reads) > 0 || (c.watch.active && c.node.Cluster() != nil) {
 		if problem := c.awaitRead(g, c.ReadLevel(g.Leads())); problem != "" {
 			out.Error(problem)
-			return
+			return false
 		}
 	}
 	end := c.beginScripts(reads)
@@ -179,6 +192,9 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 		out.NullArray()
 	case len(reads) > 0 && reads[0].Refused:
 		out.RefuseSlot()
+	case slices.ContainsFunc(reads, func(read fsm.Call) bool { return read.WantedTime }):
+		out.Reset()
+		return true
 	default:
 		call.takeTimes(output.Durations(nil).AppendReads(reads, time.Since(started)), true)
 		for i := range reads {
@@ -188,6 +204,7 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 			}
 		}
 	}
+	return false
 }
 
 // beginScripts lets SCRIPT KILL stop the reads of a transaction until the returned function is called, if there is a script among them.

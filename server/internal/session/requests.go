@@ -45,6 +45,7 @@ func (s *session) addCall(call *router.Call) {
 		}
 	}
 	s.batch.mixed = mixes
+	s.client.NoteArrival(call, s.arrivals.waited())
 	s.recorder.monitored(call.Info, s.db, call.Args)
 	s.batch.request.Add(*call)
 	if s.status.command.Load() != call.Info {

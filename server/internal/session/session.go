@@ -48,6 +48,8 @@ type session struct {
 	outbox    *push.Outbox   // messages that the client gets without a request
 	limit     outputLimit
 	writer    replyWriter
+	arrivals  arrivals
+	watcher   inputWatcher
 }
 
 func newSession(h *Host, id uint64, conn *clientconn.Conn) *session {
@@ -57,6 +59,8 @@ func newSession(h *Host, id uint64, conn *clientconn.Conn) *session {
 	s.outbox = push.NewOutbox(receiver{s})
 	s.outbox.Fatal = node.Fatal
 	s.client = h.router.NewClient(id, conn.Remote, routed{s}, s.out, s.outbox)
+	s.watcher.session = s
+	s.client.Input = &s.watcher
 	s.batch.request = s.client.NewRequest(routed{s})
 	subscriber := pubsub.NewSubscriber(receiver{s})
 	s.client.Options.Clustered = clustered

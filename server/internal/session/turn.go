@@ -6,6 +6,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -100,6 +101,7 @@ func (d *driver) serve() {
 			d.suspendAt(lingering)
 			return
 		}
+		s.arrivals.offset, _ = s.conn.RESP.Offsets()
 		batch, err := s.conn.RESP.Commands()
 		switch {
 		case err != nil:
@@ -167,6 +169,7 @@ func (d *driver) executeBatch(batch []byte) (turnEnds bool) {
 			s.life.closing = true
 			break
 		}
+		s.arrivals.advance(len(batch) - len(rest))
 		batch = rest
 		d.commands++
 		s.execute(s.batch.argStorage.take(args))
@@ -184,8 +187,9 @@ func (d *driver) executeBatch(batch []byte) (turnEnds bool) {
 func (d *driver) resumeBatch(hasInput bool) (turnEnds bool) {
 	s := d.session
 	if hasInput {
-		d.more = s.conn.RESP.ReceiveAhead()
+		d.receiveAhead()
 	}
+	s.arrivals.stopWaiting()
 	since := s.client.Deadline.Began()
 	writes := s.batch.request.Writes()
 	done := s.batch.request.Resume()
@@ -195,10 +199,22 @@ func (d *driver) resumeBatch(hasInput bool) (turnEnds bool) {
 	return d.suspendUnless(done)
 }
 
+// receiveAhead reads the connection while a request is in flight. The query buffer grows only if the commit is slow.
+func (d *driver) receiveAhead() {
+	s := d.session
+	d.more = s.conn.RESP.ReceiveAhead()
+	waited := s.noteArrival()
+	if d.more && waited > router.SlowCommit {
+		s.conn.RESP.ReadBacklog()
+		s.noteArrival()
+	}
+}
+
 // suspendUnless ends and answers the batch if its request is done, and suspends the session otherwise.
 func (d *driver) suspendUnless(done bool) (turnEnds bool) {
 	s := d.session
 	if !done {
+		s.arrivals.startWaiting()
 		d.suspendAt(inFlight)
 		return true
 	}
@@ -234,6 +250,7 @@ func (d *driver) answer() (turnEnds bool) {
 func (d *driver) endBatch() {
 	s := d.session
 	d.carryOver()
+	s.arrivals.dropThrough(s.arrivals.offset)
 	s.recorder.traffic().Reads.Add(1)
 	s.recorder.publish()
 	s.client.AppendPushes()

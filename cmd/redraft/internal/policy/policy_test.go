@@ -454,7 +454,7 @@ func testImports() map[string][]string {
 			"fsm", "fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
 	const topics = "clients cluster disaster feed interop limits membership monitoring operations program routing spread undo upgrade " +
-		"versions zones crossgroup"
+		"versions zones crossgroup timing"
 	for topic := range strings.FieldsSeq(topics) {
 		all["cmd/redraft/internal/e2e/"+topic] = nil // these have only tests
 	}

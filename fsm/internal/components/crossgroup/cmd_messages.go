@@ -81,7 +81,9 @@ func (c *CrossGroup) Delivery(to int, from uint64, overlaps bool) (item []byte, 
 	if overlaps {
 		numbering = append(numbering, "overlaps")
 	}
-	return delivery(positionOf(c.machine.State()), messages, numbering...), next
+	sender := positionOf(c.machine.State())
+	sender.lastTime = c.machine.State().LastTime
+	return delivery(sender, messages, numbering...), next
 }
 
 // Dependency returns the item that makes another group's state depend on this group's present state.
@@ -112,6 +114,7 @@ func deliverCommand(ctx *machine.Context) {
 		return
 	}
 	ctx.Spend(int64(len(ctx.Args[2])))
+	ctx.State.FollowTime(from.lastTime) // a script may use the keys of both groups
 	s.depends.add(from)
 	s.queue.Receive(from.Group, s.newMessages(from.Group, ctx.Args[2], ctx.Args[3:]), ctx.State.Clock)
 	ctx.Out.Status(positionOf(ctx.State).String())

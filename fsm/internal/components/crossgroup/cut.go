@@ -20,6 +20,8 @@ type Position struct {
 	Group int
 	Index uint64
 	Clock int64
+
+	lastTime int64 // the state's LastTime; set only in a delivery
 }
 
 func positionOf(st *state.State) Position {
@@ -36,20 +38,29 @@ func (p Position) IsAfter(other Position) bool {
 func (p Position) String() string {
 	b := strconv.AppendInt(nil, int64(p.Group), 10)
 	b = strconv.AppendUint(append(b, ' '), p.Index, 10)
-	return string(strconv.AppendInt(append(b, ' '), p.Clock, 10))
+	b = strconv.AppendInt(append(b, ' '), p.Clock, 10)
+	if p.lastTime != 0 {
+		b = strconv.AppendInt(append(b, ' '), p.lastTime, 10)
+	}
+	return string(b)
 }
 
 // ParsePosition is the inverse of Position.String.
 func ParsePosition(text string) (p Position, err error) {
 	group, rest, _ := strings.Cut(text, " ")
-	index, clock, _ := strings.Cut(rest, " ")
+	index, rest, _ := strings.Cut(rest, " ")
+	clock, lastTime, hasTime := strings.Cut(rest, " ")
+	if !hasTime {
+		lastTime = "0"
+	}
 	g, groupErr := strconv.ParseUint(group, 10, 31)
 	i, indexErr := strconv.ParseUint(index, 10, 63)
 	c, clockErr := strconv.ParseUint(clock, 10, 63)
-	if groupErr != nil || indexErr != nil || clockErr != nil {
+	t, timeErr := strconv.ParseUint(lastTime, 10, 62)
+	if groupErr != nil || indexErr != nil || clockErr != nil || timeErr != nil {
 		return p, fmt.Errorf("the position of a group: %w", logitem.ErrFormat)
 	}
-	return Position{Group: int(g), Index: i, Clock: int64(c)}, nil
+	return Position{Group: int(g), Index: i, Clock: int64(c), lastTime: int64(t)}, nil
 }
 
 // dependencies has the latest state of each other group on which this group's state depends, ordered by group.
@@ -59,6 +70,7 @@ func (d *dependencies) add(p Position) {
 	if p.Index == 0 {
 		return
 	}
+	p.lastTime = 0
 	at, found := slices.BinarySearchFunc(*d, p.Group, func(known Position, group int) int { return cmp.Compare(known.Group, group) })
 	if !found {
 		*d = slices.Insert(*d, at, p)

@@ -104,6 +104,7 @@ func freezeStep(m *machine.Machine, a ownership.Attempt, r ownership.Receipt) ow
 }
 
 func giveStep(m *machine.Machine, a ownership.Attempt, r ownership.Receipt) (answer ownership.Answer) {
+	m.State().PassLastTime()
 	r.Keys, r.Clock = m.State().KeysIn(a.Slots), m.State().Clock
 	m.ChangeOwnership(func(o *ownership.State) { answer = o.Give(a, r) })
 	return answer

@@ -7,6 +7,7 @@
 package moves
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -131,7 +132,7 @@ func (mv *Moves) endHandler(ctx *machine.Context, completed bool) {
 	}
 	mv.collecting = false
 	ctx.UpdateSizes() // announces the keys that were changed in place
-	c := move.Cause{Clock: ctx.Now, Work: mv.budget - ctx.Budget}
+	c := move.Cause{Clock: cmp.Or(ctx.Result.Effects.Clock, ctx.Now), Work: mv.budget - ctx.Budget}
 	if completed && !ctx.Result.Effects.Incomplete {
 		c.Stated = ctx.Result.Effects.Commands
 		if ctx.Random == mv.random { // the command has drawn no random number, so it can be repeated

@@ -31,12 +31,17 @@ func PingInScript(_ *Host, ctx *machine.Context) {
 // EchoInScript implements ECHO.
 func EchoInScript(_ *Host, ctx *machine.Context) { ctx.Out.Bulk(ctx.Args[1]) }
 
-// TimeInScript implements TIME. It returns the time of the script's entry or, in a read-only script, of the last entry.
-func TimeInScript(_ *Host, ctx *machine.Context) {
-	const second = 1000
+// TimeInScript implements TIME. Each run of a script has a time of its own, which does not advance while the script runs.
+func TimeInScript(h *Host, ctx *machine.Context) {
+	if h.time == 0 {
+		time, ok := h.ctx.ScriptTime()
+		h.time = time
+		h.lacksTime = !ok
+	}
+	const second = 1_000_000 // µs
 	ctx.Out.Array(2)
-	ctx.Out.Text(strconv.FormatInt(ctx.Now/second, 10))
-	ctx.Out.Text(strconv.FormatInt(ctx.Now%second*1000, 10))
+	ctx.Out.Text(strconv.FormatInt(h.time/second, 10))
+	ctx.Out.Text(strconv.FormatInt(h.time%second, 10))
 }
 
 // LastsaveInScript implements LASTSAVE. It returns the time of the script's entry, since everything before it is in the log.

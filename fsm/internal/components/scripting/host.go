@@ -25,6 +25,9 @@ type Host struct {
 	room     int64             // bytes that the leader's limit leaves for the script, if that is less than lua-max-memory; otherwise 0
 	lateness machine.Lateness  // of a script that only reads
 
+	time      int64 // what TIME returns, in µs since the epoch; 0 until the script has asked
+	lacksTime bool  // the script has called TIME, but must get its time from the log
+
 	obstacles obstacles
 }
 
@@ -36,7 +39,7 @@ func (h *Host) release() {
 }
 
 // Call executes a command for the script, after the same checks as Redis, in the same order. It returns false if the script must stop and
-// run again, either as an item, because it needs to write or to delete an expired key, or with a larger budget.
+// run again, either as an item, because it needs to write or to delete an expired key, or with a time or a larger budget.
 func (h *Host) Call(args [][]byte, out lua.CommandReply) bool {
 	args = h.realNames(args)
 	spec, problem := h.find(args)
@@ -65,7 +68,7 @@ func (h *Host) Call(args [][]byte, out lua.CommandReply) bool {
 	db := h.db // SELECT changes it
 	h.execute(spec, args, out)
 	mustExpire := h.inner.Result.Unfinished && !h.ctx.Parameters.ActiveExpire && h.ctx.HasRedis8() // nothing else deletes the key
-	if h.inner.Again || (mustExpire && !h.readOnly) {
+	if h.inner.Again || h.lacksTime || (mustExpire && !h.readOnly) {
 		return false // the script runs again, with a larger budget or as an item
 	}
 	if h.obstacles.wanted {

@@ -14,7 +14,7 @@ import (
 func addCommand(ctx *call.Context) {
 	spendParsing(ctx)
 	key := ctx.Args[1]
-	s, problem := parseSample(ctx, ctx.Args[2:])
+	s, problem := parseSample(ctx, key, ctx.Args[2:])
 	if problem != "" {
 		refuse(ctx, problem)
 		return
@@ -127,7 +127,7 @@ func maddCommand(ctx *call.Context) {
 }
 
 func (e *edit) addToExisting(key []byte, args words) (time int64, problem string) {
-	s, problem := parseSample(e.ctx, args)
+	s, problem := parseSample(e.ctx, key, args)
 	if problem != "" {
 		return 0, problem
 	}
@@ -185,11 +185,11 @@ func incrementTime(ctx *call.Context) (time int64, problem string) {
 	at, labels := args.index("TIMESTAMP"), args.index("LABELS")
 	switch {
 	case at < 0 || (0 <= labels && labels < at):
-		return ctx.Now, ""
+		return nowFor(ctx, ctx.Args[1]), ""
 	case at == len(args)-1:
 		return 0, errArity
 	}
-	return parseTime(ctx, args[at+1])
+	return parseTime(ctx, ctx.Args[1], args[at+1])
 }
 
 func delCommand(ctx *call.Context) {

@@ -231,10 +231,10 @@ func (s *series) createArgs(key []byte) words {
 // valueArg returns a number as an argument.
 func valueArg(v float64) []byte { return strconv.AppendFloat(nil, v, 'g', -1, 64) }
 
-// parseTime parses the timestamp of a new sample.
-func parseTime(ctx *call.Context, arg []byte) (time int64, problem string) {
+// parseTime parses the timestamp of a new sample for the series at key.
+func parseTime(ctx *call.Context, key, arg []byte) (time int64, problem string) {
 	if string(arg) == "*" {
-		return ctx.Now, ""
+		return nowFor(ctx, key), ""
 	}
 	time, ok := number.ParseInt(arg)
 	switch {
@@ -247,13 +247,13 @@ func parseTime(ctx *call.Context, arg []byte) (time int64, problem string) {
 }
 
 // parseSample parses a timestamp and a value.
-func parseSample(ctx *call.Context, args words) (s chunk.Sample, problem string) {
+func parseSample(ctx *call.Context, key []byte, args words) (s chunk.Sample, problem string) {
 	var ok bool
 	s.Value, ok = parseValue(args[1])
 	if !ok {
 		return s, errValue
 	}
-	s.Time, problem = parseTime(ctx, args[0])
+	s.Time, problem = parseTime(ctx, key, args[0])
 	return s, problem
 }
 

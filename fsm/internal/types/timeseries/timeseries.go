@@ -78,7 +78,10 @@ const (
 	usageFilter = "[WITHLABELS | SELECTED_LABELS label [label ...]] FILTER filterExpr [filterExpr ...]"
 )
 
-const writeFlags = command.Write | command.DenyOOM
+const (
+	writeFlags = command.Write | command.DenyOOM
+	addFlags   = writeFlags | command.DatesSamples
+)
 
 func seriesCommands() []*command.Spec {
 	asIs := call.Replicator(call.AsIs)
@@ -107,17 +110,17 @@ func sampleCommands() []*command.Spec {
 	changes := command.OneKey(command.RW | command.Access | command.Update)
 	specs := []*command.Spec{
 		{Name: "ts.add", Usage: "key sampleTimestamp sampleValue:double [ON_DUPLICATE policy_ovr=" + usagePolicy + "] " + usageCreate,
-			Complexity: perRule, Summary: "Add a sample to a time series", Flags: writeFlags, Keys: command.OneKey(adds),
+			Complexity: perRule, Summary: "Add a sample to a time series", Flags: addFlags, Keys: command.OneKey(adds),
 			Handler: call.Handler(addCommand)},
 		{Name: "ts.madd", Usage: "key sampleTimestamp sampleValue:double [key sampleTimestamp sampleValue ...]",
-			Complexity: "O(N*M) for N samples and M rules", Summary: "Add samples to existing time series", Flags: writeFlags,
+			Complexity: "O(N*M) for N samples and M rules", Summary: "Add samples to existing time series", Flags: addFlags,
 			Keys: command.KeyRange(1, -1, 3, adds), Spread: command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinInKeyOrder},
 			Handler: call.Handler(maddCommand)},
 		{Name: "ts.incrby", Usage: "key addend:double [TIMESTAMP sampleTimestamp] " + usageCreate, Complexity: perRule,
-			Summary: "Add a sample whose value is the last value plus a number", Flags: writeFlags, Keys: changes,
+			Summary: "Add a sample whose value is the last value plus a number", Flags: addFlags, Keys: changes,
 			Handler: call.Handler(func(ctx *call.Context) { increment(ctx, 1) })},
 		{Name: "ts.decrby", Usage: "key subtrahend:double [TIMESTAMP sampleTimestamp] " + usageCreate, Complexity: perRule,
-			Summary: "Add a sample whose value is the last value minus a number", Flags: writeFlags, Keys: changes,
+			Summary: "Add a sample whose value is the last value minus a number", Flags: addFlags, Keys: changes,
 			Handler: call.Handler(func(ctx *call.Context) { increment(ctx, -1) })},
 		{Name: "ts.del", Usage: "key fromTimestamp toTimestamp", Complexity: "O(N) for N chunks in the range",
 			Summary: "Delete the samples in a range of time", Flags: command.Write, Keys: command.OneKey(command.RW | command.Delete),

@@ -1,0 +1,54 @@
+package logitem
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// An Arrival is what the client's node knows about when it received a command. The zero value means that it has nothing to add to the time
+// at which the leader received the command.
+type Arrival struct {
+	// Waited is how long the command has waited for earlier requests of its connection, in ms.
+	Waited uint32
+	// Estimate is the time of the arrival, in ms since the epoch, or 0. Unlike Waited, it accounts for delays on the way to the leader. But
+	// it may be too early, so it only dates samples (command.DatesSamples), and never moves the clock or begins a TTL.
+	Estimate int64
+}
+
+// IsSet reports whether a says anything.
+func (a Arrival) IsSet() bool { return a != Arrival{} }
+
+// Append appends the encoding of a to dst: Waited and Estimate, as two numbers.
+func (a Arrival) Append(dst []byte) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(dst, uint64(a.Waited)), uint64(a.Estimate))
+}
+
+// ReadArrival reads what Append wrote. It returns the zero value if a number is out of range.
+func ReadArrival(r *wire.Reader) Arrival {
+	waited := r.Uvarint()
+	estimate := r.Uvarint()
+	if waited > math.MaxUint32 || estimate > math.MaxInt64 {
+		return Arrival{}
+	}
+	return Arrival{Waited: uint32(waited), Estimate: int64(estimate)}
+}
+
+// ArrivalOf returns the arrival of a valid item.
+func ArrivalOf(item []byte) Arrival {
+	r := wire.NewReader(item)
+	dbAndFlags := r.Uvarint()
+	if dbAndFlags&flagArrival == 0 {
+		return Arrival{}
+	}
+	return ReadArrival(&r)
+}
+
+// AppendArrived appends a copy of item to dst, with Header.Arrival set to a. item must be valid.
+func AppendArrived(dst, item []byte, a Arrival) []byte {
+	r := wire.NewReader(item)
+	h, numArgs := readHeader(&r)
+	h.Arrival = a
+	return append(h.appendHeader(dst, numArgs), item[len(item)-r.Len():]...)
+}
