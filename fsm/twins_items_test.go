@@ -169,8 +169,8 @@ func (w *twinItems) clientItem() []byte {
 
 // sharedChange returns an item that changes the shared state.
 func (w *twinItems) sharedChange() []byte {
-	const library = "#!lua name=l\nlocal n = 0 " +
-		"redis.register_function('f', function(_, args) n = n + 1 return {n, redis.pcall(unpack(args))} end)"
+	const library = "#!lua name=l\nlocal n, call = 0 redis.register_function('f', function(_, args) call = call or redis.pcall " +
+		"if #args == 4 then n = n + 1 end return {n, call(unpack(args))} end)" // a cache, and sometimes a counter
 	set := func(name string, values ...string) []byte {
 		return fsm.SetParameters(fsm.Setting{Name: name, Value: w.oneOf(values...)})
 	}

@@ -14,6 +14,8 @@
 // memory addresses. pairs() returns the keys of a table's array part first, and then the others in the order in which they were added.
 // A script that exceeds its limits is stopped by all nodes at the same instruction.
 //
+// A function library is reset after each call. A function that would need it to keep its variables fails (stateless.go).
+//
 // # How limits work
 //
 // The main loop (execute.go) replaces gopher-lua's. Before an instruction runs, thread.count (thread.go) counts its cost, and raises an

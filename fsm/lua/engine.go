@@ -105,8 +105,12 @@ type run struct {
 	libraryStepsUsed int64 // steps that the function's library took to register its functions
 	checkpoint       int64 // value of steps below which checkpointReached is called
 	halted           haltReason
-	neededBytes      int64 // if halted is tooLarge
-	panicked         any   // the Host's panic, if halted is broken
+	neededBytes      int64  // if halted is tooLarge
+	panicked         any    // the Host's panic, if halted is broken
+	rejection        string // the error, if halted is stateful
+
+	variables *variables // nil unless the call is checked; see stateless.go
+	recording recording
 
 	memory         int64         // bytes left
 	heldBytes      int64         // allocated by functions that are still running; see temporaryMemory and builder
@@ -189,10 +193,15 @@ func (e *Engine) begin(host Host, limits Limits) {
 	e.checkpoint = max(0, e.steps-checkInterval)
 	e.halted = running
 	e.panicked = nil
-	e.protocol = 2
 	e.heldBytes = 0
 	e.temporaryBytes = 0
 	e.newTables = nil
+	e.resetSettings()
+}
+
+// resetSettings resets what a script can set or observe in the Engine, apart from its limits and random numbers.
+func (e *Engine) resetSettings() {
+	e.protocol = 2
 	e.addresses = nil
 	e.addressed = nil
 	e.ownError = nil
@@ -246,12 +255,23 @@ func (e *Engine) beginCall(c *Call) (keys, args *lua.LTable) {
 
 // execute calls a function and writes the reply.
 func (e *Engine) execute(fn *lua.LFunction, name string, out reply.Sink, args ...lua.LValue) Outcome {
+	failed := e.invoke(fn, args...)
+	return e.answer(failed, name, out)
+}
+
+// invoke calls a function on the main thread, and leaves its results on the stack.
+func (e *Engine) invoke(fn *lua.LFunction, args ...lua.LValue) *lua.ApiError {
 	L := e.main
 	L.Push(fn)
 	for _, a := range args {
 		L.Push(a)
 	}
-	failed := e.protect(L, len(args))
+	return e.protect(L, len(args))
+}
+
+// answer writes the reply after invoke has returned.
+func (e *Engine) answer(failed *lua.ApiError, name string, out reply.Sink) Outcome {
+	L := e.main
 	switch {
 	case e.halted == abandoned:
 		return Abandoned
@@ -276,6 +296,8 @@ func (e *Engine) execute(fn *lua.LFunction, name string, out reply.Sink, args ..
 // end releases what belongs to the run.
 func (e *Engine) end() {
 	e.journal.Undo()
+	e.variables = nil
+	e.recording.end()
 	e.room.keys = vm.Reusable{}
 	e.room.args = vm.Reusable{}
 	e.main.SetTop(0)

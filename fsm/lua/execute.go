@@ -60,8 +60,12 @@ func (t *thread) execute(f *vm.Frame, inst uint32) bool {
 		return t.concat(f, inst)
 	case opPower:
 		return t.power(f, inst)
+	case opGetUpvalue:
+		e.variables.beforeRead(f.Function.Upvalues[operandB(inst)], f.Function.Proto.Code[f.PC])
 	case opSetUpvalue:
-		e.journal.BeforeAssignment(f.Function.Upvalues[operandB(inst)])
+		u := f.Function.Upvalues[operandB(inst)]
+		e.variables.beforeAssignment(u)
+		e.journal.BeforeAssignment(u)
 	case opSetList:
 		t.prepareList(f, inst)
 	}

@@ -17,7 +17,8 @@ import (
 //
 // Redis runs a library once and keeps the functions that it created. Here each Engine does so too (instance.go), but undoes the changes
 // of each call. Otherwise what a call leaves in the library's variables would differ between nodes: a node that
-// starts from a snapshot has not seen earlier calls, and calls that only read run on a single node.
+// starts from a snapshot has not seen earlier calls, and calls that only read run on a single node. A function that relies on such a
+// change fails (stateless.go).
 
 // loading returns the limits for a library while it registers its functions: half a second's worth of steps, which is the time that Redis
 // allows, and a fixed amount of memory. Neither is configurable, so that a library that was loaded once can always be loaded again. The
@@ -157,6 +158,9 @@ func (e *Engine) CallFunction(l *Library, name string, c Call, out reply.Sink) O
 	if callback == nil {
 		out.Error("ERR " + errNoFunctions)
 		return Replied
+	}
+	if c.Limits.Stateless && (inst.variables.mayChange || !inst.reusable) {
+		return e.callStateless(inst, name, &c, keys, args, out)
 	}
 	return e.execute(callback, name, out, keys, args)
 }

@@ -13,7 +13,9 @@ type instance struct {
 	library   *Library
 	limits    Limits
 	callbacks map[string]*lua.LFunction
-	shared    vm.Shared // the values that outlive a call, and that a call can change
+	shared    vm.Shared  // the values that outlive a call, and that a call can change
+	reusable  bool       // all changes to them can be undone
+	variables *variables // nil without Limits.Stateless
 
 	steps, bytes                int64
 	registers, countedRegisters int
@@ -63,10 +65,18 @@ func (e *Engine) instantiate(l *Library, limits Limits) (inst *instance, problem
 		inst.callbacks[r.Name] = r.callback
 		roots[i] = r.callback
 	}
-	var reusable bool
-	inst.shared, reusable = vm.Share(roots, func(v lua.LValue) bool { return e.loadingConstants[v] })
-	if reusable {
+	inst.shared, inst.reusable = vm.Share(roots, func(v lua.LValue) bool { return e.loadingConstants[v] })
+	var stepsOfFinding int64
+	if limits.Stateless {
+		inst.variables, stepsOfFinding = findVariables(registered, inst.shared)
+	}
+	switch {
+	case inst.reusable:
 		e.instances.add(inst)
+	case limits.Stateless:
+		inst.steps += stepsOfFinding // every call has to find them again
+	default:
+		inst.shared = vm.Shared{} // nothing needs to be undone
 	}
 	return inst, ""
 }

@@ -43,6 +43,10 @@ type Limits struct {
 	// Edition chooses the libraries and the version of Redis, starting at feature level 9.
 	Edition Edition
 
+	// Stateless makes a function fail if it keeps state in the variables of its library, starting at feature level 13 (stateless.go).
+	// Without it, that state is silently reset. It requires Large.
+	Stateless bool
+
 	// Spent is the part of the configured step limit that was used up before the run, and is not in Steps. It only appears in errors.
 	Spent int64
 }
@@ -96,6 +100,7 @@ const (
 	running haltReason = iota
 	tooLong
 	tooLarge
+	stateful // see run.rejection
 	killed
 	abandoned
 	broken // the Host has panicked; see run.panicked
@@ -138,6 +143,8 @@ func (e *Engine) haltText() string {
 		}
 		return fmt.Sprintf("%s: it needs at least %d, and the limit is %d, of which a quarter is room for garbage",
 			errTooLarge, e.neededBytes, e.limits.Memory)
+	case stateful:
+		return e.rejection
 	case killed:
 		if h, ok := e.host.(interface{ Reason() string }); ok && h.Reason() != "" {
 			return h.Reason()

@@ -86,6 +86,22 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 		size += len(w)
 	}
 	e.countSteps(L, stepsOfCommand+size/bytesPerStep)
+	var result lua.LValue
+	var failed bool
+	if e.recording.mode == replaying {
+		result, failed = e.replayCommand(L, words)
+	} else {
+		result, failed = e.runCommand(L, words)
+	}
+	if failed && raise {
+		L.Error(result, 0)
+	}
+	L.Push(result)
+	return 1
+}
+
+// runCommand lets the Host run a command, and counts the cost. It returns the reply, and whether that is an error.
+func (e *Engine) runCommand(L *lua.LState, words [][]byte) (result lua.LValue, failed bool) {
 	e.reply = commandReply{protocol: e.protocol, dialect: e.dialect, result: lua.LNil, maxCost: e.memory, stepsLeft: e.steps,
 		countAll: e.limits.CountAll, countRest: e.limits.CountRest, large: e.limits.Large, open: e.reply.open[:0]}
 	if e.limits.Large { // the memory counted so far may be garbage, so allow up to the whole limit
@@ -100,11 +116,10 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 		e.halted = abandoned
 		e.unwind(L)
 	}
-	if out.failed != "" && raise {
-		L.Error(result, 0)
+	if e.recording.mode == recordingCommands {
+		e.recordCommand(L, words, result)
 	}
-	L.Push(result)
-	return 1
+	return result, out.failed != ""
 }
 
 // callHost lets the Host run a command. The interpreter recovers from all panics, so callHost records a panic in the Host, and
@@ -191,7 +206,9 @@ func redisLog(e *Engine, L *lua.LState) int {
 		}
 		line = bigcopy.Append(line, text)
 	}
-	e.host.Log(level, vm.StringOf(line))
+	if e.recording.mode != replaying { // the first run has logged it
+		e.host.Log(level, vm.StringOf(line))
+	}
 	return 0
 }
 

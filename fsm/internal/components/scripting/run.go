@@ -84,6 +84,7 @@ func scriptLimits(ctx *machine.Context) lua.Limits {
 	p := &ctx.State.Settings
 	l := scriptRules(ctx)
 	l.Steps, l.Memory = p.LuaSteps, p.LuaMemory
+	l.Stateless = ctx.State.Level >= call.LevelDefaults && !ctx.State.Foreign
 	if ctx.State.Foreign && ctx.HasRedis8() { // only Redis 6 and older replicate scripts, and like 7.0 they print numbers with 17 digits
 		l.Edition = lua.EditionOf(dialect.Redis70)
 	}

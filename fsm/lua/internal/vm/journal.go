@@ -1,8 +1,10 @@
 package vm
 
 import (
+	"iter"
 	"maps"
 	"slices"
+	"unsafe"
 
 	lua "github.com/yuin/gopher-lua"
 )
@@ -13,10 +15,11 @@ type Shared struct {
 	upvalues map[*lua.Upvalue]bool
 }
 
-// Share returns everything that can be reached from the roots, except through values for which isConstant returns true. It reports false
-// if it finds a value whose changes a Journal cannot undo, such as a coroutine or an iterator written in Go.
-func Share(roots []lua.LValue, isConstant func(lua.LValue) bool) (Shared, bool) {
-	s := Shared{tables: map[*lua.LTable]bool{}, upvalues: map[*lua.Upvalue]bool{}}
+// Share returns everything that can be reached from the roots, except through values for which isConstant returns true. undoable is
+// false if it finds a value whose changes a Journal cannot undo, such as a coroutine or an iterator written in Go.
+func Share(roots []lua.LValue, isConstant func(lua.LValue) bool) (s Shared, undoable bool) {
+	s = Shared{tables: map[*lua.LTable]bool{}, upvalues: map[*lua.Upvalue]bool{}}
+	undoable = true
 	for queue := slices.Clone(roots); len(queue) > 0; {
 		last := queue[len(queue)-1]
 		queue = queue[:len(queue)-1]
@@ -33,22 +36,28 @@ func Share(roots []lua.LValue, isConstant func(lua.LValue) bool) (Shared, bool) 
 			}
 		case *lua.LFunction:
 			if v.IsG && !isConstant(v) {
-				return Shared{}, false
+				undoable = false
 			}
 			for _, u := range v.Upvalues {
 				if u == nil || !u.IsClosed() {
-					return Shared{}, false
+					undoable = false
 				} else if !s.upvalues[u] {
 					s.upvalues[u] = true
 					queue = append(queue, u.Value())
 				}
 			}
 		default:
-			return Shared{}, false
+			undoable = false
 		}
 	}
-	return s, true
+	return s, undoable
 }
+
+// HasTable reports whether a table is in the set.
+func (s Shared) HasTable(t *lua.LTable) bool { return s.tables[t] }
+
+// HasUpvalue reports whether an upvalue is in the set.
+func (s Shared) HasUpvalue(u *lua.Upvalue) bool { return s.upvalues[u] }
 
 // Journal records the contents of shared tables and upvalues before a run first changes them. So the time to undo a run depends only on
 // what it has changed. The zero Journal is ready for use.
@@ -57,7 +66,18 @@ type Journal struct {
 
 	savedTables   map[*lua.LTable]bool
 	savedUpvalues map[*lua.Upvalue]bool
-	undo          []func()
+	tables        []savedTable
+	upvalues      []savedUpvalue
+}
+
+type savedTable struct {
+	table  *lua.LTable
+	before Table
+}
+
+type savedUpvalue struct {
+	upvalue *lua.Upvalue
+	before  lua.LValue
 }
 
 // BeforeChange must be called before each change to a table.
@@ -73,8 +93,7 @@ func (j *Journal) Save(table *lua.LTable) {
 		return
 	}
 	t := TableOf(table)
-	before := *t
-	j.undo = append(j.undo, func() { *t = before })
+	j.tables = append(j.tables, savedTable{table, *t})
 	t.keys = slices.Clone(t.keys)
 	t.k2i = maps.Clone(t.k2i)
 	t.dict = maps.Clone(t.dict)
@@ -87,15 +106,29 @@ func (j *Journal) Save(table *lua.LTable) {
 // BeforeAssignment must be called before each change to an upvalue.
 func (j *Journal) BeforeAssignment(u *lua.Upvalue) {
 	if j.Shared.upvalues[u] && addNew(&j.savedUpvalues, u) {
-		before := u.Value()
-		j.undo = append(j.undo, func() { u.SetValue(before) })
+		j.upvalues = append(j.upvalues, savedUpvalue{u, u.Value()})
+	}
+}
+
+// Tables yields each recorded table together with its earlier content, which the caller must not change.
+func (j *Journal) Tables() iter.Seq2[*lua.LTable, *lua.LTable] {
+	return func(yield func(table, before *lua.LTable) bool) {
+		for i := range j.tables {
+			saved := &j.tables[i]
+			if !yield(saved.table, (*lua.LTable)(unsafe.Pointer(&saved.before))) {
+				return
+			}
+		}
 	}
 }
 
 // Undo restores what was recorded, and resets j to the zero Journal.
 func (j *Journal) Undo() {
-	for _, undo := range j.undo {
-		undo()
+	for _, saved := range j.tables {
+		*TableOf(saved.table) = saved.before
+	}
+	for _, saved := range j.upvalues {
+		saved.upvalue.SetValue(saved.before)
 	}
 	*j = Journal{}
 }
