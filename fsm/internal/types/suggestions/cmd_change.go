@@ -2,6 +2,8 @@ package suggestions
 
 import (
 	"bytes"
+	"cmp"
+	"unicode/utf8"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -54,14 +56,17 @@ func addCommand(ctx *call.Context) {
 		ctx.Out.Error(errScore)
 		return
 	}
+	if problem := textProblem(ctx.Args[2]); problem != "" && !followsRedis(ctx) {
+		ctx.Out.Error(problem)
+		return
+	}
 	if !found {
 		d = newDictionary(ctx.DB.Memory())
 	}
 
-	// Redis ignores a score of zero and a text that is empty or too long, but still creates the key.
 	text, ok := parseText(ctx.Args[2])
 	s := suggestion{text, toScore(score), o.payload}
-	stores := ok && s.score != 0
+	stores := ok && (s.score != 0 || !followsRedis(ctx))
 	if stores && !store(ctx, d, s, o.increments) {
 		return
 	}
@@ -72,6 +77,50 @@ func addCommand(ctx *call.Context) {
 		ctx.Touched(key)
 	}
 	ctx.Out.Int(int64(d.Len()))
+}
+
+// followsRedis reports whether FT.SUGADD must change or drop input as Redis does. Redis ignores a score of zero and a text that is empty or
+// too long, but still creates the key.
+func followsRedis(ctx *call.Context) bool {
+	return ctx.State.Foreign || ctx.State.Level < call.LevelDefaults
+}
+
+// textProblem returns the error for a text that a dictionary cannot hold as it is, or "".
+func textProblem(text []byte) string {
+	switch {
+	case len(text) == 0:
+		return errEmptyText
+	case len(text) > maxTextBytes || utf8.RuneCount(text) > maxTextCharacters:
+		return errLongText
+	case !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0:
+		return errTextBytes
+	}
+	return ""
+}
+
+// replicateAdd sends FT.SUGADD to the replicas. They would ignore it with a score of zero, so such a command is replaced with those that
+// lead to the suggestion's score.
+func replicateAdd(ctx *call.Context) {
+	given, _ := number.ParseFloat(ctx.Args[3])
+	if toScore(given) != 0 || followsRedis(ctx) {
+		call.AsIs(ctx)
+		return
+	}
+	if !ctx.State.Sends() {
+		return
+	}
+	key, text := ctx.Args[1], ctx.Args[2]
+	ref, _ := ctx.DB.Find(key)
+	d, _ := datatype.At[*dictionary](ctx.DB, ref)
+	s, _, _ := d.find(string(text))
+	args := [][]byte{key, text, number.AppendShortest(nil, float64(cmp.Or(s.score, 1)))}
+	if len(s.payload) > 0 {
+		args = append(args, []byte("PAYLOAD"), s.payload)
+	}
+	ctx.Send(ctx.Spec.Name, args...)
+	if s.score == 0 {
+		ctx.Send(ctx.Spec.Name, key, text, []byte("-1"), []byte("INCR"))
+	}
 }
 
 // store adds s to d, or updates the suggestion with the same text. If it fails, it has answered with an error.

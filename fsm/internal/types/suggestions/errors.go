@@ -6,6 +6,9 @@ const (
 	errScore     = "ERR invalid score"
 	errNaN       = "ERR resulting score is not a number (NaN)"
 	errNoPayload = "Invalid payload: Expected an argument, but none provided"
+	errEmptyText = "ERR a suggestion must not be empty"
+	errLongText  = "ERR a suggestion can have at most 255 characters and 512 bytes"
+	errTextBytes = "ERR a suggestion must be valid UTF-8 without zero bytes"
 
 	// FT.SUGGET
 	errPrefixBytes      = "Invalid query length"

@@ -45,7 +45,8 @@ func commands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "ft.sugadd", Usage: "key string score:double [INCR] [PAYLOAD payload]", Since: "8.0.0", Complexity: oneSuggestion,
 			Summary: "Add a suggestion to a dictionary for autocompletion", Flags: command.Write | command.DenyOOM, Keys: write,
-			Handler: call.Handler(addCommand), Replicate: asIs},
+			Handler: call.Handler(addCommand), Replicate: call.Replicator(replicateAdd),
+			Differs: "A score of 0 is stored. A text that is empty, too long or not UTF-8 is an error."},
 		{Name: "ft.sugdel", Usage: "key string", Since: "8.0.0", Complexity: oneSuggestion,
 			Summary: "Delete a suggestion", Flags: command.Write, Keys: write, Handler: call.Handler(deleteCommand), Replicate: asIs},
 		{Name: "ft.sugget", Usage: "key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX max:integer] [TRIM]", Since: "8.0.0",
