@@ -80,7 +80,7 @@ func (a answers) recall(exact answers) float64 {
 	return float64(hits) / float64(len(exact))
 }
 
-// A searcher answers all queries, one at a time. ef is the number of candidates for HNSW, and 0 for FLAT.
+// A searcher answers all queries, one at a time. ef is the number of candidates for HNSW, or 0 for the default and for FLAT.
 type searcher func(ef int) (answers, error)
 
 // searcherAt returns a searcher that sends the queries to an index on node n.
@@ -182,6 +182,11 @@ func compareSearchers(o *options, flat searcher, names []string, searchers ...se
 	const row = "%-10s%6v%12.3f%12.0f%12.1f\n"
 	fmt.Printf("%-10s%6s%12s%12s%12s\n", "", "ef", "recall@10", "queries/s", "times FLAT")
 	fmt.Printf(row, "FLAT", "", 1.0, exact.rate, 1.0)
+	chosen, err := searchers[0].measure(o, 0)
+	if err != nil {
+		return err
+	}
+	fmt.Printf(row, names[0], "none", chosen.found.recall(exact.found), chosen.rate, chosen.rate/exact.rate)
 	curves := make([]curve, len(names))
 	for _, ef := range []int{10, 25, 50, 75, 100, 150, 250} {
 		samples, err := inRounds(o, names, func(i int) (searchSample, error) { return searchers[i].measure(o, ef) })

@@ -42,6 +42,7 @@ func simCommand(ctx *call.Context) {
 		return
 	}
 	q := search{ctx: ctx, set: s, query: vector.Search{Count: defaultCount, EF: defaultSearchEF}, epsilon: 1}
+	q.query.Adaptive = ctx.State.Level >= call.LevelDefaults
 	args, problem := q.parseTarget(ctx.Args[2:])
 	for len(args) > 0 && problem == "" {
 		args, problem = q.parseOption(args)
@@ -116,6 +117,7 @@ func (q *search) parseNumber(option, value []byte) (problem string) {
 		problem = errCount
 	case command.IsWord(option, "EF"):
 		q.query.EF, ok = parseBetween(value, 1, maxEF)
+		q.query.Adaptive = false
 		problem = errEF
 	case command.IsWord(option, "FILTER-EF"):
 		q.filterEF, ok = parseBetween(value, 1, math.MaxInt)

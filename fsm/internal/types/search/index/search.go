@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/quota"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
+	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
 // MaxMemory limits the intermediate results of a search, in bytes.
@@ -68,6 +69,7 @@ func (x *Index) SortValue(h Hit, f *schema.Field) (v expr.Value, kept bool) {
 // A search is the evaluation of one query.
 type search struct {
 	*view
+	db        *keyspace.Database
 	distances []map[uint32]float64 // for each of Query.Distances, by id
 	level     uint64               // the feature level
 }
@@ -86,7 +88,7 @@ func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits
 }
 
 func (x *Index) newSearch(ctx *call.Context, q *query.Query) *search {
-	s := &search{view: x.view(ctx), distances: make([]map[uint32]float64, len(q.Distances())), level: ctx.State.Level}
+	s := &search{view: x.view(ctx), db: ctx.DB, distances: make([]map[uint32]float64, len(q.Distances())), level: ctx.State.Level}
 	s.memory = quota.Quota{Limit: MaxMemory, Exceeded: errMaxMemory}
 	s.memory.OnPeak = func(from, to int64) { ctx.GrowWorkingMemory(from, to) }
 	return s
@@ -168,6 +170,7 @@ func (s *search) vectorQuery(similarity *query.Similarity, within *roaring.Bitma
 	q := similarity.Query
 	q.Filter = within
 	q.Layers = s.hasLayers
+	q.Adaptive = s.level >= call.LevelDefaults
 	if len(s.expiredFields) > 0 {
 		q.Filter = s.unexpired(s.all(within), similarity.Field)
 	}

@@ -69,12 +69,9 @@ func (s *idSet) reset(n int) {
 
 // add adds an id, and reports whether it is new.
 func (s *idSet) add(id uint32) bool {
-	size := uint64(len(s.slots))
-	i := uint64(id*0x9e3779b1) * size >> 32 // Fibonacci hashing, scaled to the size of the table
-	for ; s.slots[i] != 0; i = (i + 1) & (size - 1) {
-		if s.slots[i] == id+1 {
-			return false
-		}
+	i := s.slotOf(id)
+	if s.slots[i] != 0 {
+		return false
 	}
 	s.slots[i] = id + 1
 	s.count++
@@ -82,6 +79,27 @@ func (s *idSet) add(id uint32) bool {
 		s.grow()
 	}
 	return true
+}
+
+// hasTwoOf reports whether at least two of the ids are in the set.
+func (s *idSet) hasTwoOf(ids []uint32) bool {
+	count := 0
+	for i := 0; i < len(ids) && count < 2; i++ {
+		if s.slots[s.slotOf(ids[i])] != 0 {
+			count++
+		}
+	}
+	return count == 2
+}
+
+// slotOf returns the position of the slot that holds an id, or else of the empty slot in which it belongs.
+func (s *idSet) slotOf(id uint32) uint64 {
+	size := uint64(len(s.slots))
+	i := uint64(id*0x9e3779b1) * size >> 32 // Fibonacci hashing, scaled to the size of the table
+	for s.slots[i] != 0 && s.slots[i] != id+1 {
+		i = (i + 1) & (size - 1)
+	}
+	return i
 }
 
 func (s *idSet) grow() {

@@ -110,7 +110,7 @@ func (e *editor) surroundings(v Vector, height int) [][]candidate {
 	share := e.walk.left / int64(len(layers)+1) // one share is left for choosing links
 	e.walk.target = v
 	e.walk.left = share
-	near := e.walk.descend(len(layers) - 1)
+	near := e.walk.descend(len(layers)-1, 1)
 	for layer := range slices.Backward(layers) {
 		near = e.walk.search(near, layer, e.ef)
 		layers[layer] = near

@@ -4,7 +4,7 @@
 // search ends with a scan, which measures and ranks a set of documents (search.go). With Flat, that set is all documents that the query's
 // filter allows. With the other algorithms, a walk through a graph first narrows the set to a few candidates (walk.go). If the walk would
 // cost more than it saves, or finds too few candidates, the scan covers the full set. So the graph affects the quality of the results of
-// Nearest, but never their number.
+// Nearest, but never their number. By default a walk is as long as it takes to find most neighbors (thorough.go).
 //
 // An Index is deterministic. The same calls to Set lead to the same graph (graph.go, edit.go), results, work and Bytes on every
 // machine. The graph depends on the order of these calls, so a snapshot stores it (save.go). docs/internals/decisions/vectors.md

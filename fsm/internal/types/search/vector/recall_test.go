@@ -3,6 +3,7 @@ package vector
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -95,6 +96,114 @@ func testRecall(t *testing.T, algorithm Algorithm, m int) {
 				t.Errorf("%d ids are in use for %d documents", f.graph.nodes.Len(), n)
 			}
 		})
+	}
+}
+
+// hardShapes are distributions for which a walk with few candidates misses most neighbors.
+func hardShapes() []hardShape {
+	normal := func(f *fixture) Vector { return f.generate(func(int) float64 { return f.NormFloat64() }) }
+	clustered := func(f *fixture) Vector {
+		center := rand.New(rand.NewPCG(f.Uint64N(40), 0))
+		return f.generate(func(int) float64 { return center.NormFloat64() + f.NormFloat64()/5 })
+	}
+	return []hardShape{
+		{"random", Options{Algorithm: HNSW, Dim: 32}, normal, normal},
+		{"many dimensions", Options{Algorithm: HNSW, Dim: 128, Metric: Cosine}, normal, normal},
+		{"inner product", Options{Algorithm: Vamana, Dim: 64, Metric: IP}, normal, normal},
+		{"between clusters", Options{Algorithm: HNSW, Dim: 32}, clustered, normal},
+	}
+}
+
+type hardShape struct {
+	name            string
+	options         Options
+	document, query func(f *fixture) Vector
+}
+
+// TestThoroughWalk: a thorough walk finds 90 % of the neighbors, where DefaultEFRuntime candidates do not. No scan helps it.
+func TestThoroughWalk(t *testing.T) {
+	for _, s := range hardShapes() {
+		t.Run(s.name, func(t *testing.T) {
+			const queries, k = 30, 10
+			o := s.options
+			o.M, o.EFConstruction = testsize.Of(8, 0), testsize.Of(30, 0)
+			f := newFixture(o)
+			for doc := range uint32(testsize.Of(1000, 5000)) {
+				f.AddLayers()
+				f.set(doc, s.document(f))
+			}
+			hits := map[string]int{}
+			for range queries {
+				q := Query{Vector: s.query(f), Exact: true}
+				radius := f.Nearest(q, k, new(module.Tally))[k-1].Distance
+				w := f.newWalk(q, new(module.Tally))
+				count := func(name string, nodes []candidate) {
+					hits[name] += len(slices.DeleteFunc(nodes, func(c candidate) bool { return c.distance > radius }))
+				}
+				w.left = 1 << 40
+				count("fixed", w.fromTop(DefaultEFRuntime))
+				nodes, _ := w.thorough(nearestGoal(k, 0))
+				count("nearest", nodes)
+				nodes, _ = w.thorough(rangeGoal(radius))
+				count("range", nodes)
+			}
+			if enough := queries * k * 9 / 10; hits["fixed"] >= enough || min(hits["nearest"], hits["range"]) < enough {
+				t.Errorf("of %d neighbors, the walks find %v", queries*k, hits)
+			}
+		})
+	}
+}
+
+// TestDefaultRecall: without options, all kinds of search find 90 % of the neighbors, for less work than a scan. An option of the query or
+// of the index sets the length of the walk, as does a query that is not adaptive.
+func TestDefaultRecall(t *testing.T) {
+	const queries = 30
+	n := testsize.Of(8000, 100_000)
+	f := newFixture(Options{Algorithm: HNSW, Dim: testsize.Of(8, 32), M: testsize.Of(4, 0), EFConstruction: testsize.Of(12, 0)})
+	f.fill(n)
+	most := roaring.New()
+	most.AddRange(0, uint64(n*3/4))
+	nearest := func(q Query, k int, _ float64, m module.Meter) []Neighbor { return f.Nearest(q, k, m) }
+	within := func(q Query, _ int, radius float64, m module.Meter) []Neighbor { return f.Within(q, radius, m) }
+	set := func(q Query, k int, _ float64, m module.Meter) []Neighbor {
+		return (&Graph{graph: f.graph}).Nearest(Search{Vector: q.Vector, Count: k, Adaptive: true}, m)
+	}
+	for _, c := range []struct {
+		name   string
+		k      int
+		filter *roaring.Bitmap
+		search func(q Query, k int, radius float64, m module.Meter) []Neighbor
+	}{
+		{"1 nearest", 1, nil, nearest}, {"10 nearest", 10, nil, nearest}, {"50 nearest", 50, nil, nearest}, {"filter", 10, most, nearest},
+		{"range", 10, nil, within}, {"wide range", 50, nil, within}, {"range and filter", 10, most, within}, {"vector set", 10, nil, set},
+	} {
+		var work, scanWork module.Tally
+		hits := 0
+		for range queries {
+			q := Query{Vector: f.random(), Filter: c.filter, Exact: true}
+			radius := f.Nearest(q, c.k, &scanWork)[c.k-1].Distance
+			q.Exact, q.Adaptive = false, true
+			hits += len(slices.DeleteFunc(c.search(q, c.k, radius, &work), func(n Neighbor) bool { return n.Distance > radius }))
+		}
+		recall, share := float64(hits)/float64(queries*c.k), float64(work)/float64(scanWork)
+		t.Logf("%s: recall %.3f with %.2f of the work of a scan", c.name, recall, share)
+		if recall < 0.9 || share >= 1 {
+			t.Errorf("%s: want a recall of at least 0.9, for less work than a scan", c.name)
+		}
+	}
+
+	v := f.random()
+	workOf := func(q Query) (work module.Tally) {
+		q.Vector = v
+		f.Nearest(q, 10, &work)
+		return work
+	}
+	if fixed, explicit := workOf(Query{}), workOf(Query{Adaptive: true, EF: DefaultEFRuntime}); explicit != fixed {
+		t.Errorf("with EF in the query, the work is %d, want %d", explicit, fixed)
+	}
+	f.options.EFRuntime = 11
+	if fixed, explicit := workOf(Query{}), workOf(Query{Adaptive: true}); explicit != fixed {
+		t.Errorf("with EFRuntime in the index, the work is %d, want %d", explicit, fixed)
 	}
 }
 

@@ -23,6 +23,10 @@ type Query struct {
 	// Layers makes up for the layers that Index.AddLayers has not added yet. It changes results and work, so it needs the same feature level.
 	Layers bool
 
+	// Adaptive lets the search choose the length of its walk, if EF is 0 and Options.EFRuntime has its default (thorough.go). It changes
+	// results and work, so it needs feature level 13.
+	Adaptive bool
+
 	// Compare orders documents with equal distances. If it is nil or returns 0, they are ordered by id.
 	Compare func(a, b uint32) int
 }
@@ -46,8 +50,8 @@ func (x *Index) Nearest(q Query, k int, m module.Meter) []Neighbor {
 	w := x.newWalk(q, m)
 	w.filter = q.Filter
 	for ef := max(k, x.ef(q)); x.worthWalking(q, ef); ef *= 4 {
-		nodes := w.fromTop(ef)
-		if w.exhausted() || len(nodes) < ef {
+		nodes, complete := w.nearest(ef, x.adapts(q))
+		if !complete {
 			break
 		}
 		if docs, count := w.documents(nodes, k); count >= k {
@@ -63,9 +67,9 @@ func (x *Index) Within(q Query, radius float64, m module.Meter) []Neighbor {
 	radius = x.space.round(radius)
 	if ef := x.ef(q); radius < math.Inf(1) && x.worthWalking(q, ef) {
 		w := x.newWalk(q, m)
-		nodes := w.fromTop(ef)
-		nodes = w.flood(nodes, radius+float64(math.Abs(radius)*max(0, cmp.Or(q.Epsilon, x.options.Epsilon))))
-		if !w.exhausted() {
+		widened := radius + float64(math.Abs(radius)*max(0, cmp.Or(q.Epsilon, x.options.Epsilon)))
+		nodes, complete := w.within(widened, ef, x.adapts(q))
+		if complete {
 			w.filter = q.Filter
 			q.Filter, _ = w.documents(nodes, math.MaxInt)
 		}
@@ -75,9 +79,19 @@ func (x *Index) Within(q Query, radius float64, m module.Meter) []Neighbor {
 
 func (x *Index) ef(q Query) int { return max(1, cmp.Or(q.EF, x.options.EFRuntime)) }
 
+// adapts reports whether a search chooses the length of its walk. A stored definition spells out the defaults, and so do Redis and some
+// client libraries. So an index with the default EFRuntime counts as one for which nobody has chosen a value.
+func (x *Index) adapts(q Query) bool {
+	return q.Adaptive && q.EF == 0 && x.options.EFRuntime == DefaultEFRuntime
+}
+
 // newWalk returns a walk that gives up when it has cost as much as the scan that it is meant to avoid.
 func (x *Index) newWalk(q Query, m module.Meter) *walk {
-	return &walk{graph: x.graph, target: q.Vector, samples: q.Layers, budget: budget{m, x.allowedVectors(q) * x.space.work}}
+	work := x.allowedVectors(q) * x.space.work
+	if x.adapts(q) {
+		work /= scanToWalk
+	}
+	return &walk{graph: x.graph, target: q.Vector, samples: q.Layers, budget: budget{m, work}}
 }
 
 // allowedVectors estimates how many vectors the query's filter allows.
@@ -93,6 +107,9 @@ func (x *Index) allowedVectors(q Query) int64 {
 func (x *Index) worthWalking(q Query, ef int) bool {
 	if x.graph == nil || q.Exact || !q.Vector.finite() || ef >= x.graph.size {
 		return false
+	}
+	if x.adapts(q) {
+		ef = equivalentEF(ef)
 	}
 	allowed := x.allowedVectors(q)
 	return allowed > alwaysExact && int64(ef)*int64(x.vectors)/allowed*int64(x.graph.m) < allowed

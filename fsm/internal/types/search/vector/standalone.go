@@ -173,6 +173,9 @@ type Search struct {
 	EF     int  // the number of candidates from which they are chosen, if that is more than Count
 	Exact  bool // measure all nodes
 
+	// Adaptive lets the walk go on beyond EF candidates until it has missed few nodes (thorough.go).
+	Adaptive bool
+
 	// Allows reports whether a node may be found, and counts its own work. If it is nil, all nodes may be found.
 	Allows func(id uint32) bool
 	// Effort, unless it is 0, is about how many steps a walk may take. The first step finds the node at which the walk starts. The
@@ -204,12 +207,17 @@ func (g *Graph) walk(s Search, m module.Meter) (nodes []candidate, ok bool) {
 	workOfScan := int64(g.Len()) * g.WorkOfDistance()
 	effort := (min(s.Effort, MaxNodes) - 1) * (workExpand + int64(g.graph.m)*g.WorkOfDistance())
 	settles := s.Effort > 0 && effort < workOfScan
-	small := g.Len() <= alwaysExact || ef*g.graph.m >= g.Len()
+	adapts := s.Adaptive && !settles
+	small := g.Len() <= alwaysExact || ef*g.graph.m >= g.Len() || (adapts && equivalentEF(ef)*g.graph.m >= g.Len())
 	if s.Exact || (small && !settles) {
 		return nil, false
 	}
 	w := walk{graph: g.graph, target: s.Vector, accepts: s.Allows, budget: budget{m, workOfScan}}
-	starts := w.descend(0)
+	if adapts {
+		w.left /= scanToWalk
+		return w.thorough(nearestGoal(min(s.Count, g.Len()), ef))
+	}
+	starts := w.descend(0, 1)
 	if settles {
 		w.left = effort - 1 // a budget of 0 would still pay for a step
 	}

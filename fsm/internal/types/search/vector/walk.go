@@ -47,22 +47,42 @@ type walk struct {
 	vectors    []Vector    // the vectors of fresh
 }
 
+// nearest returns at least count nodes near the target, the nearest first. complete is false if it has not found them. Unless the walk is
+// adaptive, count is also its number of candidates.
+func (w *walk) nearest(count int, adaptive bool) (nodes []candidate, complete bool) {
+	if adaptive {
+		return w.thorough(nearestGoal(count, 0))
+	}
+	nodes = w.fromTop(count)
+	return nodes, !w.exhausted() && len(nodes) == count
+}
+
+// within returns nodes among which are those within radius of the target. complete is false if it has given up. Unless the walk is
+// adaptive, it begins with ef candidates.
+func (w *walk) within(radius float64, ef int, adaptive bool) (nodes []candidate, complete bool) {
+	if adaptive {
+		return w.thorough(rangeGoal(radius))
+	}
+	nodes = w.flood(w.fromTop(ef), radius)
+	return nodes, !w.exhausted()
+}
+
 // fromTop returns up to ef nodes near the target, the nearest first. The graph must not be empty.
 func (w *walk) fromTop(ef int) []candidate {
-	starts := w.descend(0)
+	starts := w.descend(0, 1)
 	if w.samples {
 		starts[0] = w.nearestSample(starts[0])
 	}
 	return w.search(starts, 0, ef)
 }
 
-// descend walks greedily through the layers above the given one, and returns the node at which to start in that layer.
-func (w *walk) descend(layer int) []candidate {
+// descend walks through the layers above the given one, and returns up to count nodes at which to start in that layer, the nearest first.
+func (w *walk) descend(layer, count int) []candidate {
 	g := w.graph
 	w.spend(g.space.work)
 	nearest := []candidate{{g.space.distance(w.target, g.vector(g.entry), ""), g.entry}}
 	for above := g.height(g.entry) - 1; above > layer; above-- {
-		nearest = w.search(nearest, above, 1)
+		nearest = w.search(nearest, above, count)
 	}
 	return nearest
 }
@@ -96,6 +116,11 @@ func (w *walk) search(starts []candidate, layer, ef int) []candidate {
 			break
 		}
 	}
+	return w.drainBest()
+}
+
+// drainBest removes the best nodes and returns them, the nearest first.
+func (w *walk) drainBest() []candidate {
 	found := make([]candidate, len(w.best))
 	for i := range slices.Backward(found) {
 		found[i] = w.best.pop().negated()
