@@ -70,6 +70,9 @@ func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 	case query.Missing:
 		m.docs = s.restrict(s.missing(n.Fields[0]), within)
 	}
+	if n.Phrase != nil {
+		s.addAcrossLines(m, within)
+	}
 	s.memory.Spend(m.bytes())
 	return m
 }
@@ -166,7 +169,8 @@ func (s *search) matchTerms(m *match, within *roaring.Bitmap) {
 			s.add(m.docs, docs)
 		}
 	}
-	if len(m.Fields) > 1 {
+	hasVariants := m.Op == query.Words && !m.Expanded && len(m.Terms) > 1
+	if len(m.Fields) > 1 || hasVariants {
 		s.meter.SpendSorting(len(m.words), 0)
 		slices.Sort(m.words)
 	}

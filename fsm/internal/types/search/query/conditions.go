@@ -103,7 +103,11 @@ func (p *parser) tags(name token) *Node {
 		if tag == "" && (first.kind != parameter || p.basic) { // an empty parameter is not a mistake in the query
 			p.requireIndexEmpty(n.Fields)
 		}
-		n.Terms = append(n.Terms, fold(tag))
+		if f != nil && !f.CaseSensitive {
+			n.Terms = append(n.Terms, p.spellings(fold(tag))...)
+		} else {
+			n.Terms = append(n.Terms, fold(tag))
+		}
 	}
 	return n
 }

@@ -47,7 +47,7 @@ func (p *parser) expansion(fields []*schema.Field, terms ...string) *Node {
 	return n
 }
 
-// synonyms returns a node for each group of synonyms that has the term.
+// synonyms returns a node for each group of synonyms that has the term, and for each synonym in those groups that has several words.
 func (p *parser) synonyms(term string) (nodes []*Node) {
 	synonyms := p.query.def.Synonyms
 	if synonyms.Bytes() == 0 || !p.expands(ExpandSynonyms) {
@@ -67,10 +67,37 @@ func (p *parser) synonyms(term string) (nodes []*Node) {
 			if word >= text.FirstWord {
 				n.Terms = append(n.Terms, word)
 			}
+			if phrase := p.synonymPhrase(word); phrase != nil {
+				nodes = append(nodes, phrase)
+			}
 		}
 		nodes = append(nodes, n)
 	}
 	return nodes
+}
+
+// synonymPhrase returns the node for a synonym that a document would have as several words, such as "new york" or "t-shirt". It returns nil
+// for any other synonym.
+func (p *parser) synonymPhrase(synonym string) *Node {
+	if !p.options.Variants {
+		return nil
+	}
+	words, work := p.query.def.Words(synonym, p.query.language)
+	p.meter.Spend(int64(len(synonym)) + work)
+	var nodes []*Node
+	for w := range words {
+		if w.Term == synonym {
+			return nil
+		}
+		p.countToken()
+		if !p.query.def.StopWords.Has(w.Term) {
+			nodes = append(nodes, p.expansion(p.scope.fields, w.Term))
+		}
+	}
+	if len(nodes) < 2 { // "c++" must not find "c"
+		return nil
+	}
+	return p.sequence(nodes)
 }
 
 func (p *parser) sounds(term string) []*Node {

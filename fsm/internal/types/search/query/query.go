@@ -40,7 +40,9 @@ type Options struct {
 	GeoFilters  [][][]byte        // the five arguments of each GEOFILTER
 
 	// Basic leaves out what feature level 12 has added or corrected.
-	Basic    bool
+	Basic bool
+	// Variants adds what feature level 13 finds: phrases across line breaks, both forms of a final sigma, and synonyms of several words.
+	Variants bool
 	Patterns PatternLimits
 }
 
@@ -105,6 +107,7 @@ type Node struct {
 	Weight    float64 // a factor of the score
 	Children  []*Node
 	Proximity Proximity
+	Phrase    *Phrase // if it is set, the node also matches the documents that have this phrase once their line breaks are removed
 
 	Fields     []*schema.Field // in the order of the definition; exactly one, except for Words
 	Terms      []string
@@ -121,6 +124,12 @@ type Node struct {
 	synonyms bool // the terms are the synonyms in group
 	group    string
 	wkt      string // the text of Shape
+}
+
+// A Phrase is a sequence of terms in one of the TEXT Fields.
+type Phrase struct {
+	Terms  []string // without stop words
+	Fields []*schema.Field
 }
 
 // AnySlop is the value of Slop that means no limit.

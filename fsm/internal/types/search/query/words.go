@@ -83,8 +83,16 @@ func (p *parser) termNode(term string) *Node {
 		return nil
 	}
 	n := p.wordsNode()
-	n.Terms = []string{term}
+	n.Terms = p.spellings(term)
 	return n
+}
+
+// spellings returns a word or tag in lower case, followed by the other terms that it stands for.
+func (p *parser) spellings(term string) []string {
+	if p.options.Variants {
+		return text.CaseVariants(term)
+	}
+	return []string{term}
 }
 
 func (p *parser) requireIndexEmpty(fields []*schema.Field) {
@@ -130,12 +138,19 @@ func (p *parser) fuzzy() *Node {
 // phrase reads words in quotes.
 func (p *parser) phrase() *Node {
 	var words []*Node
+	var terms []string // those of words
+	add := func(term string) {
+		if n := p.termNode(term); n != nil {
+			words = append(words, n)
+			terms = append(terms, term)
+		}
+	}
 	t := p.advance()
 	switch {
 	case p.dialect1:
 		for more := true; more; more = p.token.isTerm() {
 			for _, term := range p.termsOf(p.termToken()) {
-				words = append(words, p.termNode(term))
+				add(term)
 			}
 		}
 		p.expect('"')
@@ -149,9 +164,19 @@ func (p *parser) phrase() *Node {
 			if p.err != nil {
 				return nil
 			}
-			words = append(words, p.termNode(w.Term))
+			add(w.Term)
 		}
 	}
+	n := p.sequence(words)
+	splitsLines := p.query.def.Tokenizer == text.UnicodeTokenizer && p.query.language != text.Chinese
+	if n != nil && p.options.Variants && splitsLines && slices.Min(terms) >= text.FirstWord {
+		n.Phrase = &Phrase{Terms: terms, Fields: p.scope.fields}
+	}
+	return n
+}
+
+// sequence returns the node for words that follow each other, or nil if there are none.
+func (p *parser) sequence(words []*Node) *Node {
 	n := p.combine(And, words)
 	if n != nil && n.Op == And {
 		n.Proximity = Proximity{InOrder: true, Phrase: true}

@@ -117,12 +117,10 @@ func (s *spelling) gather(ctx *call.Context, t Target, _ bool) error {
 }
 
 func (s *spelling) checkTree(ctx *call.Context, t Target, n *query.Node, checked map[string]bool) error {
-	for _, term := range n.Terms {
-		if n.Op == query.Words && !checked[term] {
-			checked[term] = true
-			if err := s.check(ctx, t, term, n.Fields); err != nil {
-				return err
-			}
+	if n.Op == query.Words && len(n.Terms) > 0 && !checked[n.Terms[0]] {
+		checked[n.Terms[0]] = true
+		if err := s.check(ctx, t, n.Terms, n.Fields); err != nil {
+			return err
 		}
 	}
 	for _, child := range n.Children {
@@ -141,10 +139,12 @@ func (s *spelling) queryFor(n query.Node) *query.Query {
 	return &q
 }
 
-func (s *spelling) check(ctx *call.Context, t Target, term string, fields []*schema.Field) error {
+// check checks a word of the query, which is the first of its spellings.
+func (s *spelling) check(ctx *call.Context, t Target, spellings []string, fields []*schema.Field) error {
+	term := spellings[0]
 	w := newCheckedWord(term)
 	s.words = append(s.words, w)
-	exact := s.queryFor(query.Node{Op: query.Words, Fields: fields, Terms: []string{term}})
+	exact := s.queryFor(query.Node{Op: query.Words, Fields: fields, Terms: spellings})
 	hits, _, err := t.Index.Search(ctx, exact, index.SearchOptions{})
 	w.known = len(hits) > 0 || s.isExcluded(term, t.Dictionaries)
 	if w.known || err != nil {

@@ -1,6 +1,7 @@
 package text
 
 import (
+	"strings"
 	"unicode/utf8"
 
 	"github.com/redraftdb/redraft/fsm/internal/lettercase"
@@ -26,6 +27,18 @@ func Lower(s string) string {
 		s = s[size:]
 	}
 	return string(out)
+}
+
+// CaseVariants returns a term, followed by those that differ from it only in case. There is one for a word that ends with a sigma:
+// Lower turns a final Σ into σ, whereas Greek in lower case has ς there.
+func CaseVariants(term string) []string {
+	if rest, found := strings.CutSuffix(term, "ς"); found {
+		return []string{term, rest + "σ"}
+	}
+	if rest, found := strings.CutSuffix(term, "σ"); found {
+		return []string{term, rest + "ς"}
+	}
+	return []string{term}
 }
 
 // Keyword returns s with its ASCII letters in upper case, to be compared with the name of an option.

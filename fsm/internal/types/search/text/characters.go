@@ -1,5 +1,7 @@
 package text
 
+import "slices"
+
 // IsPunctuation reports whether c is a visible ASCII character other than a letter or digit.
 func IsPunctuation(c byte) bool {
 	return ('!' <= c && c <= '/') || (':' <= c && c <= '@') || ('[' <= c && c <= '`') || ('{' <= c && c <= '~')
@@ -7,6 +9,12 @@ func IsPunctuation(c byte) bool {
 
 // IsControl reports whether c is an ASCII control character.
 func IsControl(c byte) bool { return c < ' ' || c == 0x7f }
+
+// IsLineBreak reports whether Redis removes c from a text, as it does with a line break. That applies to all control characters but the tab.
+func IsLineBreak(c byte) bool { return IsControl(c) && c != '\t' }
+
+// WithoutLineBreaks returns s without the bytes for which IsLineBreak is true.
+func WithoutLineBreaks(s string) string { return string(slices.DeleteFunc([]byte(s), IsLineBreak)) }
 
 // Spaces lists the ASCII white space characters.
 const Spaces = " \t\n\v\f\r"
