@@ -92,6 +92,7 @@ type invocation struct {
 	found  bool // keys has been computed
 	budget Budget
 
+	membership     Membership
 	inexact        bool // see CheckScriptInexact
 	ignoresFilters bool // see Script.IgnoresFilters
 }
@@ -131,7 +132,7 @@ func (s *selector) check(a *invocation) Decision {
 			return v
 		}
 	}
-	if a.budget < 0 || (!a.spec.Is(command.NoAuth) && !s.allows(a.spec, a.args)) {
+	if a.budget < 0 || (!a.spec.Is(command.NoAuth) && !s.allowsBy(a.membership, a.spec, a.args)) {
 		return Decision{Reason: DeniedCommand}
 	}
 	if !s.allKeys && a.spec.HasKeys() {
@@ -259,6 +260,7 @@ type Script struct {
 	Inexact bool // see Users.CheckScriptInexact
 	// IgnoresFilters turns off command.KeySpec.Filters, for log entries below feature level 12.
 	IgnoresFilters bool
+	Membership     Membership
 }
 
 // Check is like Users.CheckScript, but for any database and wording.
@@ -270,7 +272,8 @@ func (s Script) Check(l *Users, spec *command.Spec, args [][]byte, budget *Budge
 	if u.unrestricted && spec.DynamicKeysOption(args) == "" { // saves the allocation below
 		return v, ""
 	}
-	a := &invocation{spec: spec, args: args, place: s.Place, inexact: s.Inexact, ignoresFilters: s.IgnoresFilters, budget: *budget}
+	a := &invocation{spec: spec, args: args, place: s.Place, membership: s.Membership, inexact: s.Inexact, ignoresFilters: s.IgnoresFilters,
+		budget: *budget}
 	defer func() { *budget = a.budget }()
 	v = u.check(a)
 	if v.Reason != Allowed {

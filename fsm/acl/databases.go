@@ -130,5 +130,5 @@ func (a *invocation) databaseAt(i int) (number int, ok bool) {
 // databases that they name.
 func usesSelected(spec *command.Spec) bool {
 	const onData = command.CatKeyspace | command.CatRead | command.CatWrite
-	return spec.HasKeys() || (!spec.Spread.NamesDatabases && spec.AllCategories()&onData != 0)
+	return spec.HasKeys() || (!spec.Spread.NamesDatabases && spec.ImpliedCategories()&onData != 0)
 }

@@ -203,7 +203,7 @@ func newSummary(n Notation, s *selector) *summary {
 	sum := &summary{level: n.Level, base: s.commands[0].allow}
 	add := func(spec *command.Spec) {
 		allowed := s.allows(spec, nil)
-		sum.specs = append(sum.specs, commandSummary{spec: spec, categories: spec.AllCategories(), subs: len(spec.Sub),
+		sum.specs = append(sum.specs, commandSummary{spec: spec, categories: Listed.categories(spec, !sum.base), subs: len(spec.Sub),
 			allowed: allowed, remaining: allowed, described: sum.base})
 	}
 	for _, spec := range n.Table.Public() {

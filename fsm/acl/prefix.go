@@ -9,11 +9,12 @@ import (
 
 // AllowsPrefixes reports whether a single selector lets the user run a command in database 0, and grants the access in flags to every key
 // that has one of the prefixes.
-func (u *User) AllowsPrefixes(spec *command.Spec, args [][]byte, prefixes []string, flags command.KeyFlags, budget *Budget) bool {
+func (u *User) AllowsPrefixes(spec *command.Spec, args [][]byte, prefixes []string, flags command.KeyFlags, m Membership,
+	budget *Budget) bool {
 	if u.unrestricted {
 		return true
 	}
-	a := &invocation{spec: spec, args: args, place: firstDatabase(), budget: *budget}
+	a := &invocation{spec: spec, args: args, place: firstDatabase(), membership: m, budget: *budget}
 	defer func() { *budget = a.budget }()
 	for i := range u.selectors {
 		s := &u.selectors[i]

@@ -196,13 +196,13 @@ func (r rule) isCategory() bool { return r.name[0] == '@' }
 
 // covers reports whether the rule applies to a command, whatever its arguments are. A rule for a container applies to
 // its subcommands.
-func (r *rule) covers(spec *command.Spec) bool {
+func (r *rule) covers(spec *command.Spec, m Membership) bool {
 	parent := spec.Parent()
 	switch {
 	case r.name == all:
 		return true
 	case r.isCategory():
-		inCategory := (spec.AllCategories()|parentCategories(parent))&r.category != 0
+		inCategory := (m.categories(spec, r.allow)|m.categories(parent, r.allow))&r.category != 0
 		return inCategory || (spec.InModule() && spec.Group == r.name[1:])
 	case parent != nil && r.name == parent.Name:
 		return true
@@ -210,11 +210,28 @@ func (r *rule) covers(spec *command.Spec) bool {
 	return r.name == spec.FullName()
 }
 
-func parentCategories(parent *command.Spec) command.Categories {
-	if parent == nil {
+// A Membership says which commands a rule about a category covers.
+type Membership uint8
+
+const (
+	// Listed allows only the commands that Redis lists in the category, and also denies those that belong there by what they do. So +@write
+	// does not allow FT.CREATE, as in Redis, but -@write denies it.
+	Listed Membership = iota
+	// Implied goes only by what the commands do. It is for log entries below feature level 13.
+	Implied
+)
+
+// categories returns the categories through which a command is allowed, or denied. spec may be nil.
+func (m Membership) categories(spec *command.Spec, allow bool) command.Categories {
+	switch {
+	case spec == nil:
 		return 0
+	case m == Implied:
+		return spec.ImpliedCategories()
+	case allow:
+		return spec.AllCategories()
 	}
-	return parent.AllCategories()
+	return spec.AllCategories() | spec.ImpliedCategories()
 }
 
 // firstArgument returns the first argument with which the rule allows a command. ok is false if it is another kind
@@ -227,9 +244,13 @@ func (r *rule) firstArgument(spec *command.Spec) (arg string, ok bool) {
 // allows reports whether a command may run. args is needed only for rules that allow the command with a certain first argument, and may be
 // nil to ignore such rules.
 func (s *selector) allows(spec *command.Spec, args [][]byte) bool {
+	return s.allowsBy(Listed, spec, args)
+}
+
+func (s *selector) allowsBy(m Membership, spec *command.Spec, args [][]byte) bool {
 	for i := len(s.commands) - 1; i >= 0; i-- {
 		r := &s.commands[i]
-		if r.covers(spec) {
+		if r.covers(spec, m) {
 			return r.allow
 		}
 		if arg, ok := r.firstArgument(spec); ok && len(args) > 1 && lettercase.EqualFold(string(args[1]), arg) {
@@ -242,7 +263,7 @@ func (s *selector) allows(spec *command.Spec, args [][]byte) bool {
 // firstArguments returns the first arguments with which an otherwise denied command may run.
 func (s *selector) firstArguments(spec *command.Spec) []string {
 	var list []string
-	for i := len(s.commands) - 1; i >= 0 && !s.commands[i].covers(spec); i-- {
+	for i := len(s.commands) - 1; i >= 0 && !s.commands[i].covers(spec, Listed); i-- {
 		if arg, ok := s.commands[i].firstArgument(spec); ok {
 			list = append(list, arg)
 		}

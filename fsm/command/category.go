@@ -30,7 +30,7 @@ const (
 	CatScripting
 
 	// CatOnly is not a category. In a declaration it prevents the command's Group from adding a category, as for SORT, which is in the
-	// group "generic" but not in @keyspace.
+	// group "generic" but not in @keyspace. For a command of a Module, it prevents the flags from adding one.
 	CatOnly
 	// CatModule is not a category either. It marks a command of a Module, whose Group is then an additional category.
 	CatModule
@@ -84,10 +84,28 @@ func Category(name string) (Categories, bool) {
 	return 0, false
 }
 
+// listedCategories returns the categories in which Redis lists the command. A module declares the categories of its commands itself. Most
+// choose @read, @write and @fast by the flags, but none derives anything else from them.
+func (s *Spec) listedCategories() Categories {
+	declared := s.Categories & AnyCategory
+	switch {
+	case !s.InModule():
+		return s.impliedCategories()
+	case s.Categories&CatOnly != 0:
+		return declared
+	}
+	return declared | s.impliedCategories()&(CatRead|CatWrite|CatFast)
+}
+
 // impliedCategories returns the declared categories plus those that follow from the flags and the group. A container gets no category from
 // its group. ReadOnly does not imply @read for scripting commands, since the script decides what is read.
+//
+// Scripts below feature level 13 depend on the result. For that reason it leaves out what a module's command declares with CatOnly.
 func (s *Spec) impliedCategories() Categories {
 	c := s.Categories
+	if s.InModule() && c&CatOnly != 0 {
+		c = CatOnly
+	}
 	if c&CatOnly == 0 && !s.Container() {
 		implied, _ := groupCategory(s.Group)
 		c |= implied

@@ -88,7 +88,7 @@ type Spec struct {
 	Tips []string
 
 	// Categories are the ACL categories that follow neither from the flags nor from the group. CatOnly among them
-	// prevents the group from adding a category.
+	// prevents the group from adding a category or, in a Module, the flags.
 	Categories Categories
 
 	// Differs describes, in a sentence or two, how the command differs from the one in Redis. docs/reference/commands.md
@@ -160,6 +160,7 @@ type derived struct {
 	triple     triple
 	flagWords  []string
 	categories Categories
+	implied    Categories
 }
 
 // derive returns the Spec's derived data. Before NewTable has completed the Spec, each call computes it
@@ -196,7 +197,8 @@ func (s *Spec) compute(parent *Spec) (*derived, error) {
 	d.triple = tripleOf(s.Keys)
 	d.triple.movable = d.triple.movable || s.wraps()
 	d.flagWords = s.Flags.words(d.triple.movable)
-	d.categories = s.impliedCategories()
+	d.categories = s.listedCategories()
+	d.implied = s.impliedCategories()
 	return d, err
 }
 
@@ -303,6 +305,9 @@ func (s *Spec) DocFlagWords() []string {
 	return words
 }
 
-// AllCategories returns the ACL categories of the command: those that follow from its flags and group, and those
-// in Categories.
+// AllCategories returns the ACL categories of the command, as in Redis.
 func (s *Spec) AllCategories() Categories { return s.derive().categories }
+
+// ImpliedCategories returns the categories that follow from what the command does. They differ from AllCategories only for a command of a
+// Module. For example, FT.CREATE writes, but Redis does not list it in @write.
+func (s *Spec) ImpliedCategories() Categories { return s.derive().implied }

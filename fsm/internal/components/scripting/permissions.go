@@ -33,6 +33,9 @@ func (h *Host) checkScript(spec *command.Spec, args [][]byte, left *acl.Budget) 
 	script := acl.Script{User: h.ctx.User, Place: acl.Place{DB: h.db, Databases: st.Settings.Databases},
 		Wording: acl.Wording{NamesUser: h.ctx.Dialect().ACL.DenialsNameUser}, Inexact: st.Level < call.LevelSafeguards,
 		IgnoresFilters: h.ctx.Writing && st.Level < call.LevelProduction}
+	if h.ctx.Writing && st.Level < call.LevelDefaults {
+		script.Membership = acl.Implied
+	}
 	return script.Check(st.Users, spec, args, left)
 }
 

@@ -54,7 +54,8 @@ func writeCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "bf.reserve", Usage: "key error_rate:double capacity:integer [EXPANSION expansion:integer] [NONSCALING]",
 			Since: "8.0.0", Complexity: "O(N) for a capacity of N", Summary: "Create an empty Bloom filter",
-			Flags: flags, Keys: keys, Handler: call.Handler(reserveCommand), Replicate: call.Replicator(replicateReserve)},
+			Flags: flags, Keys: keys, Handler: call.Handler(reserveCommand), Replicate: call.Replicator(replicateReserve),
+			Categories: command.CatOnly | command.CatWrite | command.CatFast},
 		{Name: "bf.add", Usage: "key item", Since: "8.0.0", Complexity: oneItem,
 			Summary: "Add an item to a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(addCommand), Replicate: asIs},
 		{Name: "bf.madd", Usage: "key item [item ...]", Since: "8.0.0", Complexity: manyItems,
@@ -72,19 +73,24 @@ func writeCommands() []*command.Spec {
 
 func readCommands() []*command.Spec {
 	const flags = command.ReadOnly | command.Fast
+	const onlyRead = command.CatOnly | command.CatRead // Redis does not list the command in @fast
 	keys := command.OneKey(command.RO | command.Access)
 	return []*command.Spec{
 		{Name: "bf.exists", Usage: "key item", Since: "8.0.0", Complexity: oneItem,
-			Summary: "Check whether a Bloom filter may have an item", Flags: flags, Keys: keys, Handler: call.Handler(existsCommand)},
+			Summary: "Check whether a Bloom filter may have an item", Flags: flags, Keys: keys, Handler: call.Handler(existsCommand),
+			Categories: onlyRead},
 		{Name: "bf.mexists", Usage: "key item [item ...]", Since: "8.0.0", Complexity: manyItems,
-			Summary: "Check which items a Bloom filter may have", Flags: flags, Keys: keys, Handler: call.Handler(mexistsCommand)},
+			Summary: "Check which items a Bloom filter may have", Flags: flags, Keys: keys, Handler: call.Handler(mexistsCommand),
+			Categories: onlyRead},
 		{Name: "bf.card", Usage: "key", Since: "8.0.0", Complexity: "O(1)",
 			Summary: "Count the items that were added to a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(cardCommand)},
 		{Name: "bf.info", Usage: "key [single_value=<CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION>]", Since: "8.0.0", Complexity: "O(1)",
 			Summary: "Describe a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(infoCommand)},
 		{Name: "bf.debug", Usage: "key", Since: "8.0.0", Complexity: "O(N) for N layers",
-			Summary: "Describe the layers of a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(debugCommand)},
+			Summary: "Describe the layers of a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(debugCommand),
+			Categories: onlyRead},
 		{Name: "bf.scandump", Usage: "key iterator:integer", Since: "8.0.0", Complexity: oneChunk,
-			Summary: "Return the next chunk of a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(scandumpCommand)},
+			Summary: "Return the next chunk of a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(scandumpCommand),
+			Categories: onlyRead},
 	}
 }

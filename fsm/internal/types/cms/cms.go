@@ -43,10 +43,11 @@ func commands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "cms.initbydim", Usage: "key width:integer depth:integer", Since: "8.0.0", Complexity: creation,
 			Summary: "Create a count-min sketch of a given size", Flags: write | command.Amplifies, Keys: created,
-			Handler: call.Handler(initbydimCommand), Replicate: asIs},
+			Handler: call.Handler(initbydimCommand), Replicate: asIs, Categories: command.CatOnly | command.CatWrite | command.CatFast},
 		{Name: "cms.initbyprob", Usage: "key error:double probability:double", Since: "8.0.0", Complexity: creation,
 			Summary: "Create a count-min sketch of a given accuracy", Flags: write | command.Amplifies, Keys: created,
-			Handler: call.Handler(initbyprobCommand), Replicate: call.Replicator(replicateDimensions)},
+			Handler: call.Handler(initbyprobCommand), Replicate: call.Replicator(replicateDimensions),
+			Categories: command.CatOnly | command.CatWrite | command.CatFast},
 		{Name: "cms.incrby", Usage: "key item increment:integer [item increment:integer ...]", Since: "8.0.0", Complexity: manyItems,
 			Summary: "Increase the counts of items in a count-min sketch", Flags: write, Keys: changed,
 			Handler: call.Handler(incrbyCommand), Replicate: asIs},

@@ -53,7 +53,8 @@ func writeCommands() []*command.Spec {
 		{Name: "cf.reserve",
 			Usage: "key capacity:integer [BUCKETSIZE bucketsize:integer] [MAXITERATIONS maxiterations:integer] [EXPANSION expansion:integer]",
 			Since: "8.0.0", Complexity: "O(N) for a capacity of N", Summary: "Create an empty cuckoo filter",
-			Flags: grows, Keys: inserts, Handler: call.Handler(reserveCommand), Replicate: call.Replicator(replicateReserve)},
+			Flags: grows, Keys: inserts, Handler: call.Handler(reserveCommand), Replicate: call.Replicator(replicateReserve),
+			Categories: command.CatOnly | command.CatWrite | command.CatFast},
 		{Name: "cf.add", Usage: "key item", Since: "8.0.0", Complexity: oneItem,
 			Summary: "Add an item to a cuckoo filter", Flags: grows, Keys: inserts, Handler: call.Handler(addCommand), Replicate: asIs},
 		{Name: "cf.addnx", Usage: "key item", Since: "8.0.0", Complexity: oneItem,
@@ -66,7 +67,8 @@ func writeCommands() []*command.Spec {
 			Flags:   grows, Keys: inserts, Handler: call.Handler(insertnxCommand), Replicate: asIs},
 		{Name: "cf.del", Usage: "key item", Since: "8.0.0", Complexity: oneItem + ", and sometimes that of CF.COMPACT",
 			Summary: "Delete one occurrence of an item from a cuckoo filter", Flags: command.Write | command.Fast,
-			Keys: command.OneKey(command.RW | command.Delete), Handler: call.Handler(delCommand), Replicate: asIs},
+			Keys: command.OneKey(command.RW | command.Delete), Handler: call.Handler(delCommand), Replicate: asIs,
+			Categories: command.CatOnly | command.CatWrite},
 		{Name: "cf.compact", Usage: "key", Since: "8.0.0", Complexity: "O(N*L) for a size of N and L layers",
 			Summary: "Move the items of a cuckoo filter to its first layers, and free the empty layers at its end",
 			Flags:   command.Write, Keys: updates, Handler: call.Handler(compactCommand), Replicate: asIs,
@@ -79,19 +81,25 @@ func writeCommands() []*command.Spec {
 
 func readCommands() []*command.Spec {
 	const flags = command.ReadOnly | command.Fast
+	const onlyRead = command.CatOnly | command.CatRead // Redis does not list the command in @fast
 	keys := command.OneKey(command.RO | command.Access)
 	return []*command.Spec{
 		{Name: "cf.exists", Usage: "key item", Since: "8.0.0", Complexity: oneItem,
-			Summary: "Check whether a cuckoo filter may have an item", Flags: flags, Keys: keys, Handler: call.Handler(existsCommand)},
+			Summary: "Check whether a cuckoo filter may have an item", Flags: flags, Keys: keys, Handler: call.Handler(existsCommand),
+			Categories: onlyRead},
 		{Name: "cf.mexists", Usage: "key item [item ...]", Since: "8.0.0", Complexity: manyItems,
-			Summary: "Check which items a cuckoo filter may have", Flags: flags, Keys: keys, Handler: call.Handler(mexistsCommand)},
+			Summary: "Check which items a cuckoo filter may have", Flags: flags, Keys: keys, Handler: call.Handler(mexistsCommand),
+			Categories: onlyRead},
 		{Name: "cf.count", Usage: "key item", Since: "8.0.0", Complexity: oneItem,
-			Summary: "Estimate how many times an item is in a cuckoo filter", Flags: flags, Keys: keys, Handler: call.Handler(countCommand)},
+			Summary: "Estimate how many times an item is in a cuckoo filter", Flags: flags, Keys: keys, Handler: call.Handler(countCommand),
+			Categories: onlyRead},
 		{Name: "cf.info", Usage: "key", Since: "8.0.0", Complexity: "O(1)",
 			Summary: "Describe a cuckoo filter", Flags: flags, Keys: keys, Handler: call.Handler(infoCommand)},
 		{Name: "cf.debug", Usage: "key", Since: "8.0.0", Complexity: "O(1)",
-			Summary: "Describe a cuckoo filter in one line", Flags: flags, Keys: keys, Handler: call.Handler(debugCommand)},
+			Summary: "Describe a cuckoo filter in one line", Flags: flags, Keys: keys, Handler: call.Handler(debugCommand),
+			Categories: onlyRead},
 		{Name: "cf.scandump", Usage: "key iterator:integer", Since: "8.0.0", Complexity: oneChunk,
-			Summary: "Return the next chunk of a cuckoo filter", Flags: flags, Keys: keys, Handler: call.Handler(scandumpCommand)},
+			Summary: "Return the next chunk of a cuckoo filter", Flags: flags, Keys: keys, Handler: call.Handler(scandumpCommand),
+			Categories: onlyRead},
 	}
 }

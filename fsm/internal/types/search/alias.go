@@ -14,14 +14,17 @@ func aliasCommands() []*command.Spec {
 	hooks := &call.IndexHooks{}
 	return []*command.Spec{
 		{Name: "ft.aliasadd", Usage: "alias index:string", Since: "8.0.0", Summary: "Give a search index another name", Complexity: "O(1)",
-			Flags: defineFlags | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasAddCommand)},
+			Flags: defineFlags | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasAddCommand),
+			Categories: onlyInSearch},
 		{Name: "ft.aliasupdate", Usage: "alias index:string", Since: "8.0.0", Complexity: "O(1)",
 			Summary: "Give a search index another name, and take it from the index that has it",
-			Flags:   defineFlags | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasUpdateCommand)},
+			Flags:   defineFlags | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasUpdateCommand),
+			Categories: onlyInSearch},
 		{Name: "ft.aliasdel", Usage: "alias", Since: "8.0.0", Summary: "Delete an alias of a search index", Complexity: "O(1)",
-			Flags: defineFlags, Spread: shared, Hooks: hooks, Handler: redefining(aliasDelCommand)},
+			Flags: defineFlags, Spread: shared, Hooks: hooks, Handler: redefining(aliasDelCommand), Categories: onlyInSearch},
 		{Name: "ft.aliaslist", Usage: "index:string", Since: "8.10.0", Summary: "List the aliases of a search index",
-			Complexity: "O(N) for N aliases", Flags: command.ReadOnly, Spread: shared, Hooks: hooks, Handler: call.Handler(aliasListCommand)},
+			Complexity: "O(N) for N aliases", Flags: command.ReadOnly, Spread: shared, Hooks: hooks, Handler: call.Handler(aliasListCommand),
+			Categories: onlyInSearch},
 	}
 }
 

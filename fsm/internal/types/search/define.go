@@ -23,14 +23,16 @@ func defineCommands() []*command.Spec {
 		{Name: "ft.create", Usage: "index:string [option [option ...]] SCHEMA field definition [definition ...]", Since: "8.0.0",
 			Summary: "Create a search index over hashes or JSON documents", Complexity: "O(N) for N keys, in the background",
 			Flags: defineFlags | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: redefining(createCommand),
-			Replicate: call.Replicator(replicateCreate),
-			Differs:   "Queries wait until the existing keys are indexed. More characters [separate words](search-text.md#words)."},
+			Replicate:  call.Replicator(replicateCreate),
+			Differs:    "Queries wait until the existing keys are indexed. More characters [separate words](search-text.md#words).",
+			Categories: onlyInSearch},
 		{Name: "ft.alter", Usage: "index:string [SKIPINITIALSCAN] SCHEMA ADD field definition [definition ...]", Since: "8.0.0",
 			Summary: "Add fields to a search index", Complexity: "O(N) for N keys, in the background",
 			Flags: defineFlags | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: redefining(alterCommand),
-			Differs: "Queries wait until the existing keys are indexed."},
+			Differs: "Queries wait until the existing keys are indexed.", Categories: onlyInSearch},
 		{Name: "ft._list", Since: "8.0.0", Summary: "List the search indexes", Complexity: "O(N) for N indexes",
-			Flags: command.ReadOnly, Spread: shared, Handler: call.Handler(listCommand)},
+			Flags: command.ReadOnly, Spread: shared, Handler: call.Handler(listCommand),
+			Categories: command.CatOnly | command.CatAdmin | command.CatSlow},
 	}
 }
 

@@ -91,7 +91,7 @@ func (syntax dropSyntax) declare(s command.Spec, hooks call.IndexHooks) *command
 	s.Since = "8.0.0"
 	s.Complexity = "O(1), or O(N) for N deleted keys"
 	s.Flags = defineFlags
-	s.Categories = command.CatDangerous
+	s.Categories = command.CatSlow | command.CatDangerous
 	s.Spread = command.Spread{Scope: command.ScopeShared}
 	s.Handler = call.Handler(syntax.handle)
 	hooks.DeletesKeys = func(args [][]byte) bool { return len(args) >= 2 && syntax(args[2:]).visitsGroups() }

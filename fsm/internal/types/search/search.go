@@ -24,6 +24,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
+// onlyInSearch is the Categories of a command that Redis lists only in @search, although it reads or writes.
+const onlyInSearch = command.CatOnly
+
 // replicated arranges for the writes among specs to be sent to Redis replicas with their original arguments, and returns specs. It skips
 // those that already say what to send.
 func replicated(specs []*command.Spec) []*command.Spec {
@@ -100,7 +103,11 @@ func allowsPrefixes(ctx *machine.Context, prefixes []string, access command.KeyF
 		return ctx.User == ""
 	}
 	left := acl.Budget(ctx.Budget)
-	allowed := u.AllowsPrefixes(ctx.Spec, ctx.Args, prefixes, access, &left)
+	membership := acl.Listed
+	if ctx.Writing && ctx.State.Level < call.LevelDefaults {
+		membership = acl.Implied
+	}
+	allowed := u.AllowsPrefixes(ctx.Spec, ctx.Args, prefixes, access, membership, &left)
 	ctx.Spend(ctx.Budget - int64(left))
 	return allowed
 }

@@ -29,6 +29,7 @@ func wordCommands() []*command.Spec {
 	}
 	for _, s := range specs {
 		s.Since = "8.0.0"
+		s.Categories = onlyInSearch
 		s.Level = call.LevelProduction
 		s.Spread = shared
 	}

@@ -58,12 +58,13 @@ func writeCommands() []*command.Spec {
 		{Name: "vsetattr", Usage: "key element json", Since: "8.0.0", Complexity: logarithmic,
 			Summary: "Set or remove the attributes of an element of a vector set", Flags: command.Write | command.DenyOOM | command.Fast,
 			Keys: command.OneKey(command.RW | command.Update), Handler: call.Handler(setattrCommand), Replicate: asIs,
-			Differs: "It is rejected when memory is full."},
+			Differs: "It is rejected when memory is full.", Categories: command.CatOnly | command.CatWrite},
 	}
 }
 
 func readCommands() []*command.Spec {
 	const fast = command.ReadOnly | command.Fast
+	const onlyRead = command.CatOnly | command.CatRead // Redis does not list the command in @fast
 	keys := command.OneKey(command.RO | command.Access)
 	return []*command.Spec{
 		{Name: "vsim",
@@ -74,19 +75,25 @@ func readCommands() []*command.Spec {
 			Handler: call.Handler(simCommand),
 			Differs: "Without FILTER-EF, it returns COUNT elements whenever that many match the filter. Scores may differ slightly."},
 		{Name: "vcard", Usage: "key", Since: "8.0.0", Complexity: "O(1)",
-			Summary: "Count the elements of a vector set", Flags: fast, Keys: keys, Handler: call.Handler(cardCommand)},
+			Summary: "Count the elements of a vector set", Flags: fast, Keys: keys, Handler: call.Handler(cardCommand),
+			Categories: onlyRead},
 		{Name: "vdim", Usage: "key", Since: "8.0.0", Complexity: "O(1)",
-			Summary: "Return the number of dimensions of a vector set", Flags: fast, Keys: keys, Handler: call.Handler(dimCommand)},
+			Summary: "Return the number of dimensions of a vector set", Flags: fast, Keys: keys, Handler: call.Handler(dimCommand),
+			Categories: onlyRead},
 		{Name: "vemb", Usage: "key element [RAW]", Since: "8.0.0", Complexity: "O(D) for D dimensions",
-			Summary: "Return the vector of an element", Flags: fast, Keys: keys, Handler: call.Handler(embCommand)},
+			Summary: "Return the vector of an element", Flags: fast, Keys: keys, Handler: call.Handler(embCommand),
+			Categories: onlyRead},
 		{Name: "vlinks", Usage: "key element [WITHSCORES]", Since: "8.0.0", Complexity: "O(M) for M links",
 			Summary: "Return the neighbors of an element in each layer of the graph", Flags: fast, Keys: keys,
-			Handler: call.Handler(linksCommand), Differs: "Links have a direction, and elements with equal vectors share their links."},
+			Handler: call.Handler(linksCommand), Differs: "Links have a direction, and elements with equal vectors share their links.",
+			Categories: onlyRead},
 		{Name: "vinfo", Usage: "key", Since: "8.0.0", Complexity: "O(1)",
 			Summary: "Describe a vector set", Flags: fast, Keys: keys, Handler: call.Handler(infoCommand),
-			Differs: "vset-uid is always 0, and hnsw-max-node-uid does not grow while the ids of removed vectors can be used again."},
+			Differs:    "vset-uid is always 0, and hnsw-max-node-uid does not grow while the ids of removed vectors can be used again.",
+			Categories: onlyRead},
 		{Name: "vgetattr", Usage: "key element", Since: "8.0.0", Complexity: logarithmic,
-			Summary: "Return the attributes of an element of a vector set", Flags: fast, Keys: keys, Handler: call.Handler(getattrCommand)},
+			Summary: "Return the attributes of an element of a vector set", Flags: fast, Keys: keys, Handler: call.Handler(getattrCommand),
+			Categories: onlyRead},
 		{Name: "vrandmember", Usage: "key [count]", Since: "8.0.0", Complexity: "O(K log N) for K of N elements",
 			Summary: "Return random elements of a vector set", Flags: command.ReadOnly, Keys: keys, Handler: call.Handler(randmemberCommand),
 			Tips: []string{"nondeterministic_output"}},

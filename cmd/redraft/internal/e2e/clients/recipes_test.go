@@ -47,7 +47,7 @@ func toolRecipes() []recipe {
 	return []recipe{
 		{"backups.md", "SETUSER backups", "", "RAFT BACKUP BEGIN, RAFT BACKUP NEXT", "RAFT REMOVE n, " + data},
 		{"changes.md", "+raft|changes", "", "RAFT CHANGES NOW", "SET user:1 v, " + data},
-		{"console.md", "viewer on", "", "INFO, SCAN 0, GET k, JSON.GET k, SELECT 1, RAFT GROUPS, SLOWLOG GET, CLIENT LIST",
+		{"console.md", "viewer on", "", "INFO, SCAN 0, GET k, JSON.GET k, SELECT 1, RAFT GROUPS, SLOWLOG GET, CLIENT LIST, FT._LIST, FT.INFO i",
 			"FT.DROPINDEX i, EVAL s 0, " + changes},
 		{"console.md", "+@transaction", "~*", "WATCH k, MULTI, EXEC, SET k v, HSET k f v, LSET k 0 v, UNLINK k", "FLUSHALL, FLUSHDB"},
 		{"reference/migration.md", "+restore", "", "SELECT 1, INFO, DBSIZE, RESTORE k 0 v, FUNCTION LOAD f, RAFT MEMBERS", data},

@@ -43,7 +43,7 @@ func testConsoleSearch(t *harness.T) {
 		"FT.CREATE notes ON JSON PREFIX 1 note: SCHEMA $.user AS user TAG $.tags[*] AS tags TAG $.v AS v VECTOR FLAT 6 TYPE FLOAT16 DIM 2 "+
 			"DISTANCE_METRIC L2", `JSON.SET note:1 $ {"user":"ann","tags":["a","b"],"v":[0.5,-1]}`, `JSON.SET note:2 $ {"v":null}`,
 		"FT.CREATE swapped PREFIX 1 pair: SCHEMA a AS b TAG b AS a TAG", "HSET pair:1 a first b second",
-		"HSET item:bad cost free", "ACL SETUSER alice on >pw ~note:* +@read", "ACL SETUSER bob on >pw ~* +@all -@search")
+		"HSET item:bad cost free", "ACL SETUSER alice on >pw ~note:* +@read +ft._list +ft.info", "ACL SETUSER bob on >pw ~* +@all -@search")
 	p.Must("FT.CREATE", odd, "PREFIX", "1", strings.Repeat("p", 4096), "SCHEMA", "f", "TAG")
 	p.Must("HSET", "item:hat", "title", "Red Hat "+strings.Repeat("ü", 500), "cost", "15", "v", one+two+one+one)
 	p.Must("HSET", "item:huge", "title", "red", "other", strings.Repeat("x", 1<<20))
