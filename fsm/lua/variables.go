@@ -16,7 +16,7 @@ type variables struct {
 	tableNames map[*lua.LTable]string // for each table, the variable that leads to it
 
 	tableReaders map[*lua.LTable][]*reader // the readers that have the table in a variable, and cannot change any table
-	names        map[lua.LValue]bool       // the string constants of all functions
+	mentions     map[lua.LValue]bool       // the string constants of all functions
 }
 
 // A variable is a local variable of a library that a function may assign.
@@ -38,8 +38,8 @@ type variableUse struct {
 
 // A reader is a registered function that cannot change the tables of its library.
 type reader struct {
-	name  string
-	names map[lua.LValue]bool // the string constants in its code
+	name     string
+	mentions map[lua.LValue]bool // the string constants in its code
 }
 
 // maxReaderWork limits the search for readers, in visited values. Many functions can each lead to many others.
@@ -56,13 +56,13 @@ type variableFinder struct {
 // findVariables describes the variables of a library that has just run, and returns the steps that this took.
 func findVariables(registered []registration, shared vm.Shared) (_ *variables, steps int64) {
 	f := variableFinder{shared: shared, variables: variables{byUpvalue: map[*lua.Upvalue]*variable{},
-		tableNames: map[*lua.LTable]string{}, tableReaders: map[*lua.LTable][]*reader{}, names: map[lua.LValue]bool{}}}
+		tableNames: map[*lua.LTable]string{}, tableReaders: map[*lua.LTable][]*reader{}, mentions: map[lua.LValue]bool{}}}
 	var roots []lua.LValue
 	for _, r := range registered {
 		roots = append(roots, r.callback)
 	}
-	functions, tables := f.reach(roots, true)
-	for _, fn := range functions {
+	closures, tables := f.reach(roots, true)
+	for _, fn := range closures {
 		f.addVariablesOf(fn, len(tables) > 0)
 	}
 	if f.mayChange {
@@ -78,7 +78,7 @@ func findVariables(registered []registration, shared vm.Shared) (_ *variables, s
 }
 
 // reach returns the Lua functions and the shared tables that the roots lead to through upvalues and, if wanted, through tables.
-func (f *variableFinder) reach(roots []lua.LValue, throughTables bool) (functions []*lua.LFunction, tables []lua.LValue) {
+func (f *variableFinder) reach(roots []lua.LValue, throughTables bool) (closures []*lua.LFunction, tables []lua.LValue) {
 	var queue []lua.LValue
 	seen := map[lua.LValue]bool{}
 	add := func(v lua.LValue, name string) {
@@ -101,7 +101,7 @@ func (f *variableFinder) reach(roots []lua.LValue, throughTables bool) (function
 	for i := 0; i < len(queue); i++ {
 		switch v := queue[i].(type) {
 		case *lua.LFunction:
-			functions = append(functions, v)
+			closures = append(closures, v)
 			for n, u := range v.Upvalues {
 				if f.shared.HasUpvalue(u) {
 					add(u.Value(), v.Proto.DbgUpvalues[n])
@@ -120,7 +120,7 @@ func (f *variableFinder) reach(roots []lua.LValue, throughTables bool) (function
 			}
 		}
 	}
-	return functions, tables
+	return closures, tables
 }
 
 // addVariablesOf adds the variables that a function may assign. hasTables says whether the library has any shared table.
@@ -130,7 +130,7 @@ func (f *variableFinder) addVariablesOf(fn *lua.LFunction, hasTables bool) {
 	f.mayChange = f.mayChange || (hasTables && code.stores)
 	if isNewCode {
 		for _, name := range code.names {
-			f.names[name] = true
+			f.mentions[name] = true
 		}
 	}
 	for i, u := range fn.Upvalues {
@@ -149,40 +149,40 @@ func (f *variableFinder) addVariablesOf(fn *lua.LFunction, hasTables bool) {
 // inTables are the functions that any table leads to. To avoid rejecting a correct library, addReader assumes that those functions may
 // change things on behalf of the registered one, but that they read nothing for it.
 func (f *variableFinder) addReader(r registration, inTables []*lua.LFunction) {
-	functions, tables := f.reach([]lua.LValue{r.callback}, false)
-	writers := functions
+	closures, tables := f.reach([]lua.LValue{r.callback}, false)
+	writers := closures
 	if len(tables) > 0 {
 		writers = append(writers, inTables...)
 	}
-	assigns := map[*lua.Upvalue]bool{}
+	mayAssign := map[*lua.Upvalue]bool{}
 	stores := false
 	for _, fn := range writers {
 		f.work += 1 + len(fn.Upvalues)
 		code := f.effectsOf(fn.Proto)
 		stores = stores || code.storesInOld
 		for i, u := range fn.Upvalues {
-			assigns[u] = assigns[u] || code.assigns[i]
+			mayAssign[u] = mayAssign[u] || code.assigns[i]
 		}
 	}
-	for _, fn := range functions {
+	for _, fn := range closures {
 		for _, u := range fn.Upvalues {
-			if v := f.byUpvalue[u]; v != nil && !assigns[u] {
+			if v := f.byUpvalue[u]; v != nil && !mayAssign[u] {
 				v.reader = r.Name
 			}
 		}
 	}
 	if !stores && len(tables) > 0 {
-		f.addTableReader(r.Name, functions, tables)
+		f.addTableReader(r.Name, closures, tables)
 	}
 }
 
 // addTableReader records that a registered function, which consists of the given functions, only reads the given tables.
-func (f *variableFinder) addTableReader(name string, functions []*lua.LFunction, tables []lua.LValue) {
-	r := &reader{name: name, names: map[lua.LValue]bool{}}
-	for _, fn := range functions {
+func (f *variableFinder) addTableReader(name string, closures []*lua.LFunction, tables []lua.LValue) {
+	r := &reader{name: name, mentions: map[lua.LValue]bool{}}
+	for _, fn := range closures {
 		for _, name := range f.effectsOf(fn.Proto).names {
 			f.work++
-			r.names[name] = true
+			r.mentions[name] = true
 		}
 	}
 	for _, t := range tables {
@@ -195,7 +195,7 @@ func (f *variableFinder) addTableReader(name string, functions []*lua.LFunction,
 // library's code names is taken for the field of a record, which only the functions that name it read.
 func (vs *variables) readerOf(table *lua.LTable, key lua.LValue) string {
 	for _, r := range vs.tableReaders[table] {
-		if r.names[key] || !vs.names[key] {
+		if r.mentions[key] || !vs.mentions[key] {
 			return r.name
 		}
 	}

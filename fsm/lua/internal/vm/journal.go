@@ -4,7 +4,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"unsafe"
 
 	lua "github.com/yuin/gopher-lua"
 )
@@ -66,8 +65,8 @@ type Journal struct {
 
 	savedTables   map[*lua.LTable]bool
 	savedUpvalues map[*lua.Upvalue]bool
-	tables        []savedTable
-	upvalues      []savedUpvalue
+	oldTables     []savedTable
+	oldUpvalues   []savedUpvalue
 }
 
 type savedTable struct {
@@ -93,7 +92,7 @@ func (j *Journal) Save(table *lua.LTable) {
 		return
 	}
 	t := TableOf(table)
-	j.tables = append(j.tables, savedTable{table, *t})
+	j.oldTables = append(j.oldTables, savedTable{table, *t})
 	t.keys = slices.Clone(t.keys)
 	t.k2i = maps.Clone(t.k2i)
 	t.dict = maps.Clone(t.dict)
@@ -106,16 +105,16 @@ func (j *Journal) Save(table *lua.LTable) {
 // BeforeAssignment must be called before each change to an upvalue.
 func (j *Journal) BeforeAssignment(u *lua.Upvalue) {
 	if j.Shared.upvalues[u] && addNew(&j.savedUpvalues, u) {
-		j.upvalues = append(j.upvalues, savedUpvalue{u, u.Value()})
+		j.oldUpvalues = append(j.oldUpvalues, savedUpvalue{u, u.Value()})
 	}
 }
 
 // Tables yields each recorded table together with its earlier content, which the caller must not change.
 func (j *Journal) Tables() iter.Seq2[*lua.LTable, *lua.LTable] {
 	return func(yield func(table, before *lua.LTable) bool) {
-		for i := range j.tables {
-			saved := &j.tables[i]
-			if !yield(saved.table, (*lua.LTable)(unsafe.Pointer(&saved.before))) {
+		for i := range j.oldTables {
+			saved := &j.oldTables[i]
+			if !yield(saved.table, saved.before.outside()) {
 				return
 			}
 		}
@@ -124,10 +123,10 @@ func (j *Journal) Tables() iter.Seq2[*lua.LTable, *lua.LTable] {
 
 // Undo restores what was recorded, and resets j to the zero Journal.
 func (j *Journal) Undo() {
-	for _, saved := range j.tables {
+	for _, saved := range j.oldTables {
 		*TableOf(saved.table) = saved.before
 	}
-	for _, saved := range j.upvalues {
+	for _, saved := range j.oldUpvalues {
 		saved.upvalue.SetValue(saved.before)
 	}
 	*j = Journal{}

@@ -82,6 +82,9 @@ func StateOf(L *lua.LState) *State { return (*State)(unsafe.Pointer(L)) }
 // TableOf returns the fields of a table.
 func TableOf(t *lua.LTable) *Table { return (*Table)(unsafe.Pointer(t)) }
 
+// outside is the inverse of TableOf.
+func (t *Table) outside() *lua.LTable { return (*lua.LTable)(unsafe.Pointer(t)) }
+
 // Arguments returns the arguments of the running Go function. They are valid until it pushes a value.
 func (s *State) Arguments() []lua.LValue {
 	return s.Registry.Array[s.CurrentFrame.LocalBase:s.Registry.Top]
