@@ -1,6 +1,7 @@
 package timeseries
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -44,53 +45,61 @@ const (
 	sampleRange
 )
 
-// A queryParser parses the arguments of a command after its name. It returns an error text if they are invalid.
-type queryParser func(args words) (_ *query, problem string)
+// A queryParser parses the arguments of a command after its name. It returns an error text if they are invalid. legacy selects the
+// behavior below feature level 13.
+type queryParser func(args words, legacy bool) (_ *query, problem string)
 
-func parseQueryIndex(args words) (q *query, problem string) {
+func parseQueryIndex(args words, _ bool) (q *query, problem string) {
 	q = &query{form: onlyKey}
 	q.filter, problem = parseFilter(args)
 	return q, problem
 }
 
-func parseMGet(args words) (q *query, problem string) {
-	q = &query{form: lastSample}
-	q.latest = args.index("LATEST") >= 0
-	conditions, found := args.after("FILTER")
-	if !found {
+func parseMGet(args words, legacy bool) (q *query, problem string) {
+	if args.index("FILTER") < 0 {
 		return nil, errArity
 	}
-	problem = q.parseSelected(args)
+	parts := legacyQueryArgs(args)
+	if !legacy {
+		parts, problem = splitQueryArgs(args, append(selectionOptions(), option{"LATEST", 0}))
+	}
+	q = &query{form: lastSample}
+	q.Legacy = legacy
+	q.latest = parts.ranges.index("LATEST") >= 0
+	problem = cmp.Or(problem, q.parseSelected(&parts))
 	if problem == "" {
-		q.filter, problem = parseFilter(conditions)
+		q.filter, problem = parseFilter(parts.filter)
 	}
 	return q, problem
 }
 
-func parseMRange(args words, reverse bool) (q *query, problem string) {
-	q = &query{form: sampleRange}
-	q.rangeQuery, problem = parseRange(args, reverse)
-	start, end := args.index("FILTER")+1, args.index("GROUPBY")
-	if end < 0 {
-		end = len(args)
+func parseMRange(args words, reverse, legacy bool) (q *query, problem string) {
+	parts, misplaced := legacyQueryArgs(args), ""
+	if !legacy {
+		parts, misplaced = splitQueryArgs(args[2:], append(rangeOptions(), selectionOptions()...))
+		parts.ranges = slices.Concat(args[:2], parts.ranges)
 	}
-	if problem == "" && start == 0 {
+	q = &query{form: sampleRange}
+	q.rangeQuery, problem = parseRange(parts.ranges, reverse, legacy)
+	if problem == "" && args.index("FILTER") < 0 {
 		problem = errNoFilter
 	}
-	if problem == "" {
-		problem = q.parseSelected(args)
+	problem = cmp.Or(problem, misplaced, q.parseSelected(&parts))
+	end := parts.filter.index("GROUPBY")
+	if end < 0 {
+		end = len(parts.filter)
 	}
 	switch {
 	case problem != "":
 		return nil, problem
-	case end < start:
+	case legacy && args[:args.index("FILTER")].index("GROUPBY") >= 0:
 		return nil, errGroupPlace
-	case end == start:
+	case end == 0:
 		return nil, errEmptyFilter
 	}
-	q.filter, problem = parseFilter(args[start:end])
-	if problem == "" && end < len(args) {
-		problem = q.parseGroups(args[end+1:])
+	q.filter, problem = parseFilter(parts.filter[:end])
+	if problem == "" && end < len(parts.filter) {
+		problem = q.parseGroups(parts.filter[end+1:])
 	}
 	return q, problem
 }
@@ -106,18 +115,12 @@ func (q *query) parseGroups(args words) (problem string) {
 	return ""
 }
 
-func (q *query) parseSelected(args words) (problem string) {
-	q.withLabels = args.index("WITHLABELS") >= 0
-	names, found := args.after("SELECTED_LABELS")
-	if !found {
-		return ""
-	}
-	for _, option := range []string{"AGGREGATION", "LIMIT", "GROUPBY", "REDUCE", "FILTER", "FILTER_BY_VALUE", "FILTER_BY_TS", "COUNT"} {
-		if end := names.index(option); end >= 0 {
-			names = names[:end]
-		}
-	}
+func (q *query) parseSelected(parts *queryArgs) (problem string) {
+	q.withLabels = parts.withLabels
+	names := parts.selected
 	switch {
+	case !parts.hasSelected:
+		return ""
 	case q.withLabels:
 		return errBothLabels
 	case len(names) > maxSelected:
@@ -135,9 +138,10 @@ func (q *query) parseSelected(args words) (problem string) {
 func (parse queryParser) handle(ctx *call.Context) {
 	spendParsing(ctx)
 	spendLists(ctx)
-	q, problem := parse(ctx.Args[1:])
+	q, problem := parse(ctx.Args[1:], isLegacy(ctx))
 	var results []result
 	if problem == "" {
+		spendTimes(ctx, &q.rangeQuery)
 		results, problem = q.find(ctx)
 	}
 	switch {
@@ -235,7 +239,10 @@ func mayRead(c *call.Context, key []byte) bool {
 
 // merge is the command's call.IndexHooks.Merge.
 func (parse queryParser) merge(args, parts [][]byte, out reply.Sink, maxWork int64) {
-	q, _ := parse(args[1:]) // the groups have accepted the arguments
+	q, problem := parse(args[1:], false)
+	if problem != "" { // the groups have accepted the arguments, so they are below level 13
+		q, _ = parse(args[1:], true)
+	}
 	var results []result
 	for _, part := range parts {
 		var ok bool
@@ -265,6 +272,10 @@ func (q *query) reduce(results []result, work module.Meter) (groups []result) {
 		work.Spend(1 + int64(len(valueOf(a))/call.BytesPerUnit))
 		return strings.Compare(valueOf(a), valueOf(b))
 	})
+	empty := aggregate.New(q.reducer)
+	if q.Legacy {
+		empty = aggregate.NewLegacy(q.reducer)
+	}
 	for len(results) > 0 {
 		value := valueOf(results[0])
 		group := result{key: q.groupBy + "=" + value}
@@ -273,7 +284,7 @@ func (q *query) reduce(results []result, work module.Meter) (groups []result) {
 			group.sources = append(group.sources, results[0].key)
 			members = append(members, results[0].samples)
 		}
-		aggregate.Reduce(q.reducer, members, work, func(s chunk.Sample) { group.samples = call.Append(group.samples, s) })
+		aggregate.Reduce(empty, members, work, func(s chunk.Sample) { group.samples = call.Append(group.samples, s) })
 		if q.Reverse {
 			slices.Reverse(group.samples)
 		}

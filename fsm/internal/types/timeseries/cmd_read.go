@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/types/timeseries/aggregate"
 	"github.com/redraftdb/redraft/fsm/internal/types/timeseries/chunk"
 )
 
@@ -55,7 +56,7 @@ func ruleInto(ctx *call.Context, key []byte, s *series) *rule {
 // latestOf returns the sample that LATEST adds to the series at key: the result of its rule's open bucket. It returns nil if there is none.
 func latestOf(ctx *call.Context, key []byte, s *series) *chunk.Sample {
 	if r := ruleInto(ctx, key, s); r != nil {
-		if latest, ok := r.result(); ok && s.isNewer(latest.Time) {
+		if latest, ok := r.open.result(); ok && s.isNewer(latest.Time) {
 			return &latest
 		}
 	}
@@ -127,6 +128,13 @@ func (r *reading) samples(q *rangeQuery, key []byte, s *series) (found []chunk.S
 	return found
 }
 
+// spendTimes counts the work of sorting a long list of FILTER_BY_TS.
+func spendTimes(ctx *call.Context, q *rangeQuery) {
+	if n := len(q.Times); n > aggregate.FewTimes {
+		ctx.SpendSorting(n, 8*n)
+	}
+}
+
 // answerRange is TS.RANGE, or TS.REVRANGE if reverse is set.
 func answerRange(ctx *call.Context, reverse bool) {
 	s := lookup(ctx)
@@ -134,11 +142,12 @@ func answerRange(ctx *call.Context, reverse bool) {
 		return
 	}
 	spendParsing(ctx)
-	q, problem := parseRange(ctx.Args[2:], reverse)
+	q, problem := parseRangeCommand(ctx.Args[2:], reverse, isLegacy(ctx))
 	if problem != "" {
 		refuse(ctx, problem)
 		return
 	}
+	spendTimes(ctx, &q)
 	r := reading{ctx: ctx}
 	samples := r.samples(&q, ctx.Args[1], s)
 	if r.empty > maxEmpty {
@@ -160,6 +169,10 @@ func infoCommand(ctx *call.Context) {
 	}
 	key, out := ctx.Args[1], ctx.Out
 	debug := len(ctx.Args) == 3 && command.IsWord(ctx.Args[2], "DEBUG")
+	if len(ctx.Args) == 3 && !debug && !isLegacy(ctx) {
+		refuse(ctx, errUnknownOption(ctx.Args[2]))
+		return
+	}
 	ctx.Spend(s.bytes / call.DigitsPerUnit)
 	if debug {
 		ctx.Spend(call.WorkStore * int64(s.samples.ChunkCount()))

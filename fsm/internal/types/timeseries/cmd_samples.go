@@ -15,22 +15,26 @@ func addCommand(ctx *call.Context) {
 	spendParsing(ctx)
 	key := ctx.Args[1]
 	s, problem := parseSample(ctx, key, ctx.Args[2:])
+	var args seriesArgs
+	if problem == "" {
+		args, problem = splitSeriesArgs(ctx, 4, "ON_DUPLICATE")
+	}
 	if problem != "" {
 		refuse(ctx, problem)
 		return
 	}
-	if appendDirectly(ctx, key, s) {
+	if appendDirectly(ctx, key, s, &args) {
 		ctx.Out.Int(s.Time)
 		return
 	}
 
 	e := edit{ctx: ctx}
 	override := noPolicy
-	d, problem := e.openOrCreate(key)
+	d, problem := e.openOrCreate(key, &args)
 	if problem == errWrongType {
 		problem = errNotSeries
 	} else if problem == "" && !d.isNew {
-		problem = parsePolicy(optionsOf(ctx), "ON_DUPLICATE", &override)
+		problem = parsePolicy(&args, "ON_DUPLICATE", &override)
 	}
 	if problem == "" {
 		s.Time, problem = e.addWithPolicy(d, s, override)
@@ -46,10 +50,10 @@ func addCommand(ctx *call.Context) {
 
 // appendDirectly is the common case of TS.ADD: a new last sample that fits into the open chunk of a series without rules. It needs no edit,
 // and so allocates nothing (BenchmarkAdd). In any other case it changes nothing, and returns false.
-func appendDirectly(ctx *call.Context, key []byte, s chunk.Sample) bool {
+func appendDirectly(ctx *call.Context, key []byte, s chunk.Sample, args *seriesArgs) bool {
 	ref, _ := ctx.LookupWrite(key)
 	stored, ok := datatype.At[*series](ctx.DB, ref)
-	isPlain := ok && len(stored.rules) == 0 && stored.policy != noPolicy && optionsOf(ctx).index("ON_DUPLICATE") < 0
+	isPlain := ok && len(stored.rules) == 0 && stored.policy != noPolicy && !args.has("ON_DUPLICATE")
 	if !isPlain || !stored.isNewer(s.Time) || stored.ignores(s, stored.policy) {
 		return false
 	}
@@ -68,12 +72,12 @@ func appendDirectly(ctx *call.Context, key []byte, s chunk.Sample) bool {
 }
 
 // openOrCreate returns the draft of the command's key. If the key does not exist, it creates a series with the command's options.
-func (e *edit) openOrCreate(key []byte) (d *draft, problem string) {
+func (e *edit) openOrCreate(key []byte, args *seriesArgs) (d *draft, problem string) {
 	d, problem = e.open(key)
 	if problem != errMissing {
 		return d, problem
 	}
-	d, problem = e.create(key, optionsOf(e.ctx))
+	d, problem = e.create(key, args)
 	if problem != "" {
 		return nil, problem
 	}
@@ -154,7 +158,11 @@ func increment(ctx *call.Context, sign float64) {
 
 func (e *edit) increment(key []byte, sign float64) (time int64, problem string) {
 	ctx := e.ctx
-	d, problem := e.openOrCreate(key)
+	args, problem := splitSeriesArgs(ctx, 3, "TIMESTAMP")
+	if problem != "" {
+		return 0, problem
+	}
+	d, problem := e.openOrCreate(key, &args)
 	if problem != "" {
 		return 0, problem
 	}
@@ -162,7 +170,7 @@ func (e *edit) increment(key []byte, sign float64) (time int64, problem string) 
 	if !ok {
 		return 0, errIncrement
 	}
-	time, problem = incrementTime(ctx)
+	time, problem = incrementTime(ctx, &args)
 	last := d.samples.Last()
 	switch {
 	case problem != "":
@@ -180,16 +188,18 @@ func (e *edit) increment(key []byte, sign float64) (time int64, problem string) 
 }
 
 // incrementTime returns the timestamp for TS.INCRBY or TS.DECRBY.
-func incrementTime(ctx *call.Context) (time int64, problem string) {
-	args := words(ctx.Args[3:])
-	at, labels := args.index("TIMESTAMP"), args.index("LABELS")
+func incrementTime(ctx *call.Context, args *seriesArgs) (time int64, problem string) {
+	rest, found := args.after("TIMESTAMP")
+	if parsesAsRedis(ctx) {
+		rest, found = legacyTimestamp(ctx.Args[3:])
+	}
 	switch {
-	case at < 0 || (0 <= labels && labels < at):
+	case !found:
 		return nowFor(ctx, ctx.Args[1]), ""
-	case at == len(args)-1:
+	case len(rest) == 0:
 		return 0, errArity
 	}
-	return parseTime(ctx, ctx.Args[1], args[at+1])
+	return parseTime(ctx, ctx.Args[1], rest[0])
 }
 
 func delCommand(ctx *call.Context) {

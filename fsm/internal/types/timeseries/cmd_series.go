@@ -2,6 +2,7 @@ package timeseries
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -16,7 +17,10 @@ func createCommand(ctx *call.Context) {
 	e := edit{ctx: ctx}
 	key := ctx.Args[1]
 	_, exists := e.find(key)
-	_, problem := e.create(key, optionsOf(ctx))
+	args, problem := splitSeriesArgs(ctx, 2, "")
+	if problem == "" {
+		_, problem = e.create(key, &args)
+	}
 	if problem == "" && exists {
 		problem = errExists
 	}
@@ -30,7 +34,7 @@ func createCommand(ctx *call.Context) {
 }
 
 // create adds the draft of a new series, with the options among args.
-func (e *edit) create(key []byte, args words) (d *draft, problem string) {
+func (e *edit) create(key []byte, args *seriesArgs) (d *draft, problem string) {
 	if e.ctx.State.Replaying { // the key is sent as a whole instead
 		return nil, errMissing
 	}
@@ -46,13 +50,14 @@ func (e *edit) create(key []byte, args words) (d *draft, problem string) {
 	e.wholeForMoves = true
 	e.wholeForReplicas = isOption(key)
 	if e.records() {
-		e.record("TS.CREATE", d.createArgs(key)...)
+		e.record("TS.CREATE", d.describe(key, len(d.labels) > 0)...)
 	}
 	return d, ""
 }
 
 // addDefaultRules gives a new series the rules of ts-compaction-policy, and creates their destinations. As in Redis, it skips a rule whose
-// destination exists, or would be in another slot of a sharded cluster.
+// destination exists, or would be in another slot of a sharded cluster. But it does use a destination that an earlier series of the same
+// name has left behind.
 func (e *edit) addDefaultRules(d *draft) (problem string) {
 	ctx := e.ctx
 	rules, _ := parseCompaction(settingsOf(ctx).Text(paramCompaction))
@@ -70,7 +75,12 @@ func (e *edit) addDefaultRules(d *draft) (problem string) {
 		if !ctx.MayLink(d.key, key) || machine.ContextOf(ctx).State.IsHeld(ctx.DBNumber, key) {
 			continue
 		}
-		if _, exists := e.find(key); exists {
+		if old, exists := e.find(key); exists {
+			isOrphan := old != nil && old.hasSource(d.key) && d.ruleTo(key) < 0
+			if isOrphan && !isLegacy(ctx) && !ctx.State.Foreign {
+				d.rules = append(d.rules, newRule(string(key), r.kind, r.buckets))
+				e.wholeForReplicas = true
+			}
 			continue
 		}
 		dest := &draft{key: key, isNew: true}
@@ -90,26 +100,42 @@ func (e *edit) addDefaultRules(d *draft) (problem string) {
 
 func alterCommand(ctx *call.Context) {
 	spendParsing(ctx)
-	args := optionsOf(ctx)
-	spendLabels(ctx, args)
+	args, problem := splitSeriesArgs(ctx, 2, "")
+	if problem != "" {
+		refuse(ctx, problem)
+		return
+	}
+	spendLabels(ctx, &args)
 	e := edit{ctx: ctx}
 	d, missing := e.open(ctx.Args[1])
 	if d == nil {
 		d = new(draft) // errors in the options come first
 	}
 	ctx.Spend(workLabel * int64(len(d.labels)))
-	problem := d.configure(args, false)
-	if problem == "" {
-		problem = missing
+	problem = cmp.Or(d.configure(&args, false), missing)
+	if problem == "" && !parsesAsRedis(ctx) {
+		problem = d.checkEncoding(&args)
 	}
 	if problem != "" {
 		refuse(ctx, problem)
 		return
 	}
 	d.changed = true
+	if e.records() && !isLegacy(ctx) {
+		e.record("TS.ALTER", d.describe(d.key, args.hasLabels)...)
+		labelHidesPolicy := d.policy == noPolicy && args.labels.index("DUPLICATE_POLICY") >= 0
+		e.wholeForReplicas = isOption(d.key) || labelHidesPolicy
+	}
 	e.publish("ts.alter", d.key)
 	e.commit()
 	ctx.Out.Status("OK")
+}
+
+// replicateAlter sends TS.ALTER as it is, unless the handler has sent it in a form that Redis cannot misread.
+func replicateAlter(ctx *call.Context) {
+	if isLegacy(ctx) {
+		call.AsIs(ctx)
+	}
 }
 
 func createRuleCommand(ctx *call.Context) {

@@ -16,7 +16,7 @@ import (
 //
 //   - Redis replicas get the commands on the keys that the client has named. They apply the rules themselves.
 //   - The change feed also gets commands for the destinations, after those of their source. They change nothing for a consumer that has
-//     applied the rules already.
+//     applied the rules already. From feature level 13 on, replicas get them too, because Redis' own results may be wrong.
 //   - The target of a slot move gets all of them as effects. It replays them without following any rule (call.State.Replaying).
 type edit struct {
 	ctx    *call.Context
@@ -36,7 +36,7 @@ type draft struct {
 	isNew   bool
 	changed bool
 	checked bool  // its rules are known to be in force
-	stored  int64 // the size of the stored value, in bytes
+	oldSize int64 // the size of the stored value, in bytes
 }
 
 // A step is a command that repeats a change of one key.
@@ -91,7 +91,7 @@ func (e *edit) open(key []byte) (d *draft, problem string) {
 		return nil, errWrongType
 	}
 	e.ctx.Spend(call.WorkCopy + 2*int64(len(s.rules)))
-	d = &draft{series: *s, key: key, stored: s.Bytes()}
+	d = &draft{series: *s, key: key, oldSize: s.Bytes()}
 	d.rules = slices.Clone(s.rules)
 	e.add(d)
 	return d, ""
@@ -133,6 +133,10 @@ func (e *edit) checkRules(d *draft) {
 		dest, _ := e.find(key)
 		return dest == nil || !dest.hasSource(d.key)
 	})
+	if isLegacy(e.ctx) && d.hasHistory() { // earlier versions take the histories for a rule whose destination is gone
+		d.dropHistories()
+		e.relink(d)
+	}
 	if len(d.rules) < before {
 		e.relink(d)
 	}
@@ -168,7 +172,7 @@ func (e *edit) commit() {
 	e.drafts = slices.DeleteFunc(e.drafts, func(d *draft) bool { return !d.changed })
 	var growth int64
 	for _, d := range e.drafts {
-		growth += d.Bytes() - d.stored
+		growth += d.Bytes() - d.oldSize
 	}
 	const negligible = 64 << 10 // bytes
 	if growth > negligible {
@@ -204,8 +208,9 @@ func (e *edit) send() {
 				ctx.Host.SendKey(ctx.DBNumber, d.key)
 			}
 		default:
+			getsDest := isFeed || (!isLegacy(ctx) && !e.wholeForFeed)
 			for _, s := range e.steps {
-				if isFeed || !s.forDest {
+				if getsDest || !s.forDest {
 					ctx.Send(s.name, s.args...)
 				}
 			}

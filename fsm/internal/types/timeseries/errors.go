@@ -1,6 +1,10 @@
 package timeseries
 
-import "github.com/redraftdb/redraft/fsm/internal/call"
+import (
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+)
 
 // The errors for clients. As in Redis, some do not begin with an error code such as ERR.
 const (
@@ -89,7 +93,17 @@ const (
 	errManyEmpty  = "ERR TSDB: the result has more than 10000000 empty buckets. Use a shorter range, longer buckets or COUNT"
 	errPartial    = "ERR TSDB: a group has sent a result that this node cannot read"
 	errMergeWork  = "ERR TSDB: merging the results of the groups needs more work than max-command-work allows"
+	errRemoved    = "ERR TSDB: the retention has removed samples of that time, so a compaction rule could not update its bucket. " +
+		"Delete the rule first"
+	errFixedEncoding = "ERR TSDB: the ENCODING of an existing series cannot be changed"
 )
+
+func errUnknownOption(word []byte) string {
+	const maxQuoted = 64
+	return "ERR TSDB: unknown argument " + strconv.QuoteToASCII(string(word[:min(len(word), maxQuoted)]))
+}
+
+func errRepeatedOption(name string) string { return "ERR TSDB: " + name + " is given more than once" }
 
 // refuse answers with an error.
 func refuse(ctx *call.Context, problem string) {

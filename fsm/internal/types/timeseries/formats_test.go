@@ -25,8 +25,16 @@ func example(raw bool, n int, kinds ...aggregate.Kind) *series {
 		next := chunk.Sample{Time: 10*i + i%3, Value: float64(i*i) / 4}
 		s.put(next, block, new(module.Tally))
 		for j := range s.rules {
-			s.rules[j].add(next)
+			s.rules[j].open.advance(next, s.rules[j].buckets)
 		}
+	}
+	s.derive()
+	return s
+}
+
+func withHistories(s *series) *series {
+	for i := range s.rules {
+		s.rules[i].beginHistory(s, s.stored(new(module.Tally)))
 	}
 	s.derive()
 	return s
@@ -72,6 +80,7 @@ func TestSavedSeriesLoad(t *testing.T) {
 	for _, raw := range []bool{false, true} {
 		for _, n := range []int{0, 1, 2, 500} {
 			checkSurvives(t, example(raw, n, allKinds()...))
+			checkSurvives(t, withHistories(example(raw, n, allKinds()...)))
 		}
 	}
 }
@@ -156,7 +165,7 @@ func TestEarlierVersions(t *testing.T) {
 			t.Fatalf("version %d cannot be loaded", version)
 		}
 		got := slices.Collect(s.samples.Samples(0, 10, false, new(module.Tally)))
-		if sum, _ := s.rules[0].result(); !slices.Equal(got, want) || sum.Value != 6 || s.labels[0].value != "b" {
+		if sum, _ := s.rules[0].open.result(); !slices.Equal(got, want) || sum.Value != 6 || s.labels[0].value != "b" {
 			t.Errorf("version %d: got the samples %v and the sum %v", version, got, sum)
 		}
 	}
@@ -165,7 +174,7 @@ func TestEarlierVersions(t *testing.T) {
 func TestPiecesRebuildTheSeries(t *testing.T) {
 	for _, n := range []int{0, 1, 500} {
 		for _, room := range []int64{1, 1000, 1 << 20} {
-			s := example(false, n, allKinds()...)
+			s := withHistories(example(false, n, allKinds()...))
 			var got module.Value
 			for pieces, more := s.Cut(), true; more; {
 				var piece []byte
@@ -191,11 +200,17 @@ func checkUsable(t *testing.T, s *series) {
 	for _, time := range []int64{s.samples.Last().Time, 0, 15, math.MaxInt64} {
 		s.put(chunk.Sample{Time: time, Value: 1}, keepLast, work)
 		for i := range s.rules {
-			s.rules[i].add(chunk.Sample{Time: time, Value: 1})
-			s.rules[i].result()
+			r := &s.rules[i]
+			if !r.hasHistory {
+				r.beginHistory(s, s.stored(work))
+			}
+			r.open.advance(chunk.Sample{Time: time, Value: 1}, r.buckets)
+			r.reopen(s.stored(work), s.samples.Last())
+			r.open.result()
 		}
 	}
 	s.samples.Delete(10, 100, work)
+	s.derive()
 	checkSurvives(t, s)
 }
 
@@ -205,7 +220,8 @@ func FuzzSeries(f *testing.F) {
 	pieces := example(false, 20).Cut()
 	head, _, _ := pieces.Next(nil, 1)
 	chunks, _, _ := pieces.Next(nil, 1000)
-	for _, seed := range [][]byte{payloadOf(example(false, 20, allKinds()...)), payloadOf(example(true, 5)), head, chunks} {
+	for _, seed := range [][]byte{payloadOf(example(false, 20, allKinds()...)), payloadOf(example(true, 5)), head, chunks,
+		payloadOf(withHistories(example(false, 20, aggregate.Avg, aggregate.VarS, aggregate.TWA)))} {
 		f.Add(seed[:len(seed)-trailer])
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
@@ -221,4 +237,30 @@ func FuzzSeries(f *testing.F) {
 		addPiece(s, payload, nil, new(module.Tally))
 		checkUsable(t, s)
 	})
+}
+
+// TestHistoriesLookLikeARule: the histories are a rule in Redis' encoding, and the other rules have the state that Redis would have.
+func TestHistoriesLookLikeARule(t *testing.T) {
+	s := withHistories(example(false, 25, allKinds()...))
+	plain := example(false, 25, allKinds()...)
+	plain.rules = append(plain.rules, s.carrier())
+	plain.derive()
+	if !bytes.Equal(payloadOf(s), payloadOf(plain)) || s.Bytes() != plain.Bytes() {
+		t.Errorf("got %x, want %x", payloadOf(s), payloadOf(plain))
+	}
+	const want = "" +
+		"00726564726166742d72756c657300010000000000000000030000000000000001000000000000000200000000000000000000000000e83f000000000000e23f" +
+		"000000000000d03f000000000000f03f000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000" +
+		"03000000000000000100000000000000010000000000000000000000000000000000000000000000000000000000d03f000000000000f03f0000000000000000" +
+		"00000000000000000000000000000000000000000000000000000000000000000000000000000000ffffffffffffffff00000000000000000000000000000000" +
+		"000000000000000000000000000000000000000000000000000000000000f03f0000000000000000000000000000000000000000000000000000000000000000" +
+		"00000000000000000000000000000000"
+	if got := hex.EncodeToString([]byte(withHistories(example(false, 3, aggregate.VarP)).carrier().dest)); got != want {
+		t.Errorf("the format of a history has changed to %s", got)
+	}
+
+	plain.rules[0].open.Add(chunk.Sample{Value: -1})
+	if got, ok := loadPayload(payloadOf(plain)); !ok || got.hasHistory() || len(got.rules) != len(s.rules) {
+		t.Errorf("a history that does not match its rule is not ignored (%v)", ok)
+	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// Redis looks for each option among all arguments, takes its first occurrence, and ignores unknown words. Clients rely on the free order,
-// and Redis replicates commands as they were written. So the parsers work in the same way. They return an error text, or an empty string.
+// The parsers look for their option among the arguments that arguments.go has found to be options. They return an error text, or an empty
+// string.
 
 const (
 	minChunkSize, maxChunkSize = 48, 1 << 20
@@ -47,15 +47,6 @@ func (w words) at(i int) []byte {
 	return nil
 }
 
-// optionsOf returns the arguments of a command on one key in which to look for options. Redis includes the key, which is a mistake that a
-// migration has to repeat.
-func optionsOf(ctx *call.Context) words {
-	if ctx.State.Foreign {
-		return ctx.Args[1:]
-	}
-	return ctx.Args[2:]
-}
-
 // isOption reports whether Redis would mistake a key for an option of TS.CREATE.
 func isOption(key []byte) bool {
 	return slices.ContainsFunc([]string{"LABELS", "RETENTION", "CHUNK_SIZE", "ENCODING", "DUPLICATE_POLICY", "IGNORE"},
@@ -86,7 +77,7 @@ func spendParsing(ctx *call.Context) {
 }
 
 // configure applies the options among args to a series. Only a new series takes an encoding.
-func (s *series) configure(args words, isNew bool) (problem string) {
+func (s *series) configure(args *seriesArgs, isNew bool) (problem string) {
 	var raw bool
 	problem = cmp.Or(s.parseLabels(args), s.parseRetention(args), s.parseChunkSize(args), parseEncoding(args, &raw),
 		parsePolicy(args, "DUPLICATE_POLICY", &s.policy), s.parseIgnore(args))
@@ -98,15 +89,15 @@ func (s *series) configure(args words, isNew bool) (problem string) {
 }
 
 // spendLabels counts the work of configure for the labels among args.
-func spendLabels(ctx *call.Context, args words) {
-	if rest, found := args.after("LABELS"); found {
-		ctx.Spend(workLabel * int64(len(rest)/2))
+func spendLabels(ctx *call.Context, args *seriesArgs) {
+	if args.hasLabels {
+		ctx.Spend(workLabel * int64(len(args.labels)/2))
 	}
 }
 
-func (s *series) parseLabels(args words) (problem string) {
-	rest, found := args.after("LABELS")
-	if !found {
+func (s *series) parseLabels(args *seriesArgs) (problem string) {
+	rest := args.labels
+	if !args.hasLabels {
 		return ""
 	}
 	if len(rest)/2 > maxLabels {
@@ -123,7 +114,7 @@ func (s *series) parseLabels(args words) (problem string) {
 	return ""
 }
 
-func (o *options) parseRetention(args words) (problem string) {
+func (o *options) parseRetention(args *seriesArgs) (problem string) {
 	rest, found := args.after("RETENTION")
 	if !found {
 		return ""
@@ -139,7 +130,7 @@ func (o *options) parseRetention(args words) (problem string) {
 	return ""
 }
 
-func (o *options) parseChunkSize(args words) (problem string) {
+func (o *options) parseChunkSize(args *seriesArgs) (problem string) {
 	rest, found := args.after("CHUNK_SIZE")
 	if !found {
 		return ""
@@ -155,11 +146,11 @@ func (o *options) parseChunkSize(args words) (problem string) {
 	return ""
 }
 
-func parseEncoding(args words, raw *bool) (problem string) {
+func parseEncoding(args *seriesArgs, raw *bool) (problem string) {
 	rest, found := args.after("ENCODING")
 	switch {
 	case !found: // the older form
-		*raw = args.index("UNCOMPRESSED") >= 0
+		*raw = args.has("UNCOMPRESSED")
 	case len(rest) == 0:
 		return errArity
 	case equalFold(rest[0], uncompressed):
@@ -168,6 +159,17 @@ func parseEncoding(args words, raw *bool) (problem string) {
 		return errEncoding
 	}
 	return ""
+}
+
+// checkEncoding returns an error if args ask for another encoding than the series has.
+func (s *series) checkEncoding(args *seriesArgs) (problem string) {
+	var raw bool
+	problem = parseEncoding(args, &raw)
+	isGiven := raw || args.has("ENCODING") || args.has("COMPRESSED")
+	if problem == "" && isGiven && raw != s.samples.IsRaw() {
+		return errFixedEncoding
+	}
+	return problem
 }
 
 func (s *series) encoding() string {
@@ -182,7 +184,7 @@ func policyNamed(name []byte) policy {
 	return policy(max(0, slices.IndexFunc(policyNames[:], func(known string) bool { return equalFold(name, known) })))
 }
 
-func parsePolicy(args words, option string, p *policy) (problem string) {
+func parsePolicy(args *seriesArgs, option string, p *policy) (problem string) {
 	rest, found := args.after(option)
 	switch {
 	case !found:
@@ -197,7 +199,7 @@ func parsePolicy(args words, option string, p *policy) (problem string) {
 	return ""
 }
 
-func (o *options) parseIgnore(args words) (problem string) {
+func (o *options) parseIgnore(args *seriesArgs) (problem string) {
 	rest, found := args.after("IGNORE")
 	if !found {
 		return ""
@@ -214,14 +216,19 @@ func (o *options) parseIgnore(args words) (problem string) {
 	return ""
 }
 
-// createArgs returns the arguments of a TS.CREATE that makes an empty series with the same options and labels, whatever the defaults are.
-func (s *series) createArgs(key []byte) words {
+// describe returns the arguments of a TS.CREATE or TS.ALTER that gives a key the options of the series, whatever the defaults are. All
+// options precede the labels, because Redis takes the first occurrence of each, even if that is a label.
+func (s *series) describe(key []byte, withLabels bool) words {
 	args := words{key, []byte("RETENTION"), call.Decimal(s.retention), []byte("ENCODING"), []byte(s.encoding()),
-		[]byte("CHUNK_SIZE"), call.Decimal(s.chunkSize), []byte("DUPLICATE_POLICY"), []byte(policyNames[s.policy]),
-		[]byte("IGNORE"), call.Decimal(s.ignoreTime), valueArg(s.ignoreValue)}
-	if len(s.labels) > 0 {
-		args = append(args, []byte("LABELS"))
+		[]byte("CHUNK_SIZE"), call.Decimal(s.chunkSize)}
+	if s.policy != noPolicy {
+		args = append(args, []byte("DUPLICATE_POLICY"), []byte(policyNames[s.policy]))
 	}
+	args = append(args, []byte("IGNORE"), call.Decimal(s.ignoreTime), valueArg(s.ignoreValue))
+	if !withLabels {
+		return args
+	}
+	args = append(args, []byte("LABELS"))
 	for _, l := range s.labels {
 		args = append(args, []byte(l.name), []byte(l.value))
 	}

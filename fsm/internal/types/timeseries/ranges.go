@@ -10,9 +10,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// maxTimes is the number of timestamps that FILTER_BY_TS takes. As in Redis, further ones are ignored.
-const maxTimes = 128
-
 // A rangeQuery holds the arguments that TS.RANGE and its relatives share.
 type rangeQuery struct {
 	aggregate.Query
@@ -41,9 +38,20 @@ func parseBounds(args words) (from, to int64, problem string) {
 	return from, to, ""
 }
 
+// parseRangeCommand parses the arguments of TS.RANGE or TS.REVRANGE that follow the key.
+func parseRangeCommand(args words, reverse, legacy bool) (q rangeQuery, problem string) {
+	if legacy {
+		return parseRange(args, reverse, true)
+	}
+	parts, unknown := splitQueryArgs(args[2:], rangeOptions())
+	q, problem = parseRange(slices.Concat(args[:2], parts.ranges), reverse, false)
+	return q, cmp.Or(problem, unknown)
+}
+
 // parseRange parses the two ends of a range, and the options that follow.
-func parseRange(args words, reverse bool) (q rangeQuery, problem string) {
+func parseRange(args words, reverse, legacy bool) (q rangeQuery, problem string) {
 	q.Reverse = reverse
+	q.Legacy = legacy
 	q.latest = args.index("LATEST") >= 0
 	q.From, q.To, problem = parseBounds(args)
 	return q, cmp.Or(problem, q.parseCount(args), q.parseBuckets(args), q.parseAlign(args), q.parseValues(args), q.parseTimes(args))
@@ -173,7 +181,10 @@ func (q *rangeQuery) parseTimes(args words) (problem string) {
 	if !found {
 		return ""
 	}
-	for _, arg := range rest[:min(len(rest), maxTimes)] {
+	if q.Legacy {
+		rest = rest[:min(len(rest), maxLegacyTimes)]
+	}
+	for _, arg := range rest {
 		time, ok := parseTimestamp(arg)
 		if !ok {
 			break

@@ -3,6 +3,7 @@ package timeseries
 import (
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/module"
@@ -72,14 +73,19 @@ func (s *series) saveHead(w *snapshot.ModuleWriter) {
 		w.String([]byte(l.name))
 		w.String([]byte(l.value))
 	}
-	w.Signed(int64(len(s.rules)))
-	for _, r := range s.rules {
+	rules := s.rules
+	if s.hasHistory() {
+		rules = append(slices.Clip(rules), s.carrier())
+	}
+	w.Signed(int64(len(rules)))
+	for _, r := range rules {
 		w.String([]byte(r.dest))
 		w.Signed(r.buckets.Duration)
 		w.Signed(r.buckets.Align)
 		w.Unsigned(uint64(r.open.Kind()))
-		w.Signed(r.start)
-		r.open.Save(w)
+		w.Signed(r.open.start)
+		legacy := r.open.Legacy()
+		legacy.Save(w)
 	}
 }
 
@@ -146,21 +152,22 @@ func (s *series) loadLabels(r *snapshot.ModuleReader) (ok bool) {
 
 func (s *series) loadRules(r *snapshot.ModuleReader) (ok bool) {
 	count := r.Unsigned()
-	for ; 0 < count && count <= maxRules && r.Err() == nil; count-- {
+	for ; 0 < count && count <= maxRules+1 && r.Err() == nil; count-- {
 		next := rule{dest: string(r.String())}
 		next.buckets.Duration = r.Signed()
 		if r.ID().Version >= versionAlignment {
 			next.buckets.Align = r.Signed()
 		}
 		kind := r.Unsigned()
-		next.start = r.Signed()
-		next.open, ok = aggregate.Load(r, kind, next.start != noBucket)
-		if !ok || next.buckets.Duration <= 0 || next.buckets.Align < 0 || next.start < noBucket {
+		next.open.start = r.Signed()
+		next.open.Accumulator, ok = aggregate.Load(r, kind, next.open.start != noBucket)
+		if !ok || next.buckets.Duration <= 0 || next.buckets.Align < 0 || next.open.start < noBucket {
 			return false
 		}
 		s.rules = append(s.rules, next)
 	}
-	return count == 0
+	s.rules = unpackCarrier(s.rules)
+	return count == 0 && len(s.rules) <= maxRules
 }
 
 // loadSamples reads the samples of the versions that had no chunks.

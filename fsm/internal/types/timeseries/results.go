@@ -130,7 +130,11 @@ func (q *query) writeLabels(out reply.Sink, labels []label) {
 	}
 	writeEntries(out, len(q.selected))
 	for _, name := range q.selected {
-		if at := slices.IndexFunc(labels, func(l label) bool { return equalFold(l.name, name) }); at >= 0 {
+		at := slices.IndexFunc(labels, func(l label) bool { return l.name == name })
+		if at < 0 || q.Legacy {
+			at = slices.IndexFunc(labels, func(l label) bool { return equalFold(l.name, name) })
+		}
+		if at >= 0 {
 			writeEntry(out, labels[at].name, 1)
 			out.Text(labels[at].value)
 		} else {

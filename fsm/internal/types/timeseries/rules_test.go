@@ -100,21 +100,21 @@ func TestFeedHasTheDestinations(t *testing.T) {
 		TS.CREATE d → TS.CREATE d`+createDefaults+`
 		TS.CREATERULE s d AGGREGATION sum 10 → DEL s, RESTORE s 0 & DEL d, RESTORE d 0
 		TS.ADD s 2 2 → TS.ADD s 2 2
-		TS.ADD s 10 4 → TS.ADD s 10 4 & TS.ADD d 0 2 ON_DUPLICATE last
+		TS.ADD s 10 4 → TS.ADD s 10 4 & TS.ADD d 0 3.5 ON_DUPLICATE last
 		TS.DEL s 0 9 → TS.DEL s 0 9 & TS.DEL d 0 0
 		TS.DEL s 0 9 →
 		RENAME d e → DEL d & DEL e, RESTORE e 0 & DEL s, RESTORE s 0`)
 }
 
-func TestReplicasApplyRulesThemselves(t *testing.T) {
+func TestReplicasGetTheResultsOfRules(t *testing.T) {
 	t.Parallel()
 	l := machinetest.NewReplicationLog(t)
 	do(l.Log, withRule)
 	l.Sent()
 	l.ExpectStream(`
-		TS.ADD {s} 10 4 → TS.ADD {s} 10 4
-		TS.DEL {s} 0 9 → TS.DEL {s} 0 9
-		TS.MADD {s} 10 5 {s} 20 6 → TS.ADD {s} 20 6`)
+		TS.ADD {s} 10 4 → MULTI; TS.ADD {s} 10 4; TS.ADD {s}d 0 1 ON_DUPLICATE last; EXEC
+		TS.DEL {s} 0 9 → MULTI; TS.DEL {s} 0 9; TS.DEL {s}d 0 0; EXEC
+		TS.MADD {s} 10 5 {s} 11 6 → TS.ADD {s} 11 6`)
 }
 
 // TestCopiesStayEqual applies the change feed to another machine, and moves the slot meanwhile. Both have other defaults.
@@ -327,4 +327,61 @@ func TestQueriesDuringMove(t *testing.T) {
 	check()
 	v.Freeze().Give().Finish()
 	check()
+}
+
+// TestCounterDoesNotRescan: neither an increment of the newest sample nor a slightly late sample reads the bucket.
+func TestCounterDoesNotRescan(t *testing.T) {
+	t.Parallel()
+	const start = 1_700_000_000_000
+	workWith := func(samples int, kinds string, format string, offset int) int64 {
+		l := machinetest.NewLatestLog(t)
+		do(l, "TS.CREATE s CHUNK_SIZE 48 ENCODING UNCOMPRESSED")
+		for kind := range strings.FieldsSeq(kinds) {
+			do(l, fmt.Sprintf("TS.CREATE %s; TS.CREATERULE s %[1]s AGGREGATION %[1]s 100000000", kind))
+		}
+		fill(l, "s", samples, func(i int) int { return i })
+		if offset > 0 {
+			do(l, fmt.Sprintf("TS.INCRBY s 1 TIMESTAMP %d", start+1000*(samples-1)+offset))
+		}
+		l.Expect(":", l.ItemOf(strings.Fields(fmt.Sprintf(format, start+1000*(samples-1)+offset))...))
+		return l.Work()
+	}
+	for _, c := range []struct {
+		kinds, format string
+		offset        int
+	}{
+		{allAggregators, "TS.INCRBY s 1 TIMESTAMP %d", 0},
+		{allAggregators, "TS.INCRBY s 1 TIMESTAMP %d", 100000000}, // the first sample of the next bucket
+		{"min max sum avg count range std.p", "TS.ADD s %d 1", -1},
+	} {
+		if few, many := workWith(30, c.kinds, c.format, c.offset), workWith(3000, c.kinds, c.format, c.offset); many != few {
+			t.Errorf("%+v: the work is %d with 30 samples, and %d with 3000", c, few, many)
+		}
+	}
+}
+
+func TestRemovedSamplesCannotChange(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLatestLog(t)
+	do(l, "TS.CREATE s RETENTION 2 CHUNK_SIZE 48 ENCODING UNCOMPRESSED; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10")
+	do(l, "TS.MADD s 1 1 s 2 1 s 3 1 s 11 1 s 12 1 s 13 1 s 21 1 s 22 1 s 23 1 s 24 1; TS.ALTER s RETENTION 0")
+	l.Says("the retention has removed", "TS.ADD s 4 1")
+	l.Says("the retention has removed", "TS.DEL s 0 12")
+	want(l, "TS.ADD s 14 1; TS.RANGE d - +", "*2 *2 :0 +3 *2 :10 +4")
+	want(l, "TS.DELETERULE s d; TS.ADD s 4 1", ":4")
+}
+
+func TestFirstBucketHasTheOlderSamples(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLatestLog(t)
+	do(l, "TS.CREATE s; TS.CREATE d; TS.MADD s 1 1 s 11 2; TS.CREATERULE s d AGGREGATION sum 10")
+	want(l, "TS.MADD s 12 4 s 20 8; TS.RANGE d - +", "*1 *2 :10 +6")
+}
+
+func TestPolicyResumesItsDestinations(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLatestLog(t)
+	l.Config("ts-compaction-policy", "sum:10m:0")
+	do(l, "TS.ADD s 1 1; TS.ADD s 10 2; DEL s; TS.ADD s 20 4; TS.ADD s 30 8")
+	want(l, "TS.RANGE s_SUM_10 - +", "*2 *2 :0 +1 *2 :20 +4")
 }

@@ -2,6 +2,7 @@ package timeseries
 
 import (
 	"math"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/timeseries/aggregate"
@@ -22,6 +23,14 @@ func (e *edit) addSample(d *draft, s chunk.Sample, p policy, record func()) (tim
 	case d.ignores(s, p):
 		return d.samples.Last().Time, ""
 	}
+	if isLegacy(e.ctx) {
+		return e.addLegacySample(d, s, p, record)
+	}
+	e.prepareRules(d)
+	if !e.mayChange(d, s.Time) {
+		return 0, errRemoved
+	}
+	newest, count := d.samples.Last(), d.samples.Len()
 	isNewer := d.isNewer(s.Time)
 	if !d.put(s, p, e.ctx) {
 		return 0, errDuplicate
@@ -29,31 +38,126 @@ func (e *edit) addSample(d *draft, s chunk.Sample, p policy, record func()) (tim
 	d.changed = true
 	record()
 
-	e.checkRules(d)
 	e.ctx.Spend(workRule * int64(len(d.rules)))
+	isInserted := d.samples.Len() > count
 	for i := range d.rules {
-		r := &d.rules[i]
-		if !isNewer {
-			e.correct(d, r, s.Time)
-		} else if closed, ok := r.add(s); ok {
-			e.writeDest(r, closed, true)
+		switch r := &d.rules[i]; {
+		case !r.isOpenAt(newest.Time):
+			e.update(d, r, s.Time, s.Time)
+		case isNewer:
+			closes := r.open.Filled() && !r.isOpenAt(s.Time)
+			if r.open.Filled() {
+				r.before = r.open
+			}
+			e.setNewest(r, s, closes)
+		case s.Time == newest.Time:
+			e.setNewest(r, d.samples.Last(), false)
+		case isInserted && r.isOpenAt(s.Time) && r.open.Kind().IgnoresOrder():
+			r.before.advance(s, r.buckets)
+			e.setNewest(r, newest, false)
+		default:
+			e.update(d, r, s.Time, s.Time)
 		}
 	}
 	return s.Time, ""
 }
 
-// correct aggregates a bucket again, after a sample of it has arrived late or was replaced.
-func (e *edit) correct(d *draft, r *rule, time int64) {
-	b := r.buckets.At(time)
-	isOpen := b.Start == r.start || b.Contains(d.samples.Last().Time)
-	if !isOpen {
-		e.rewriteBucket(r, b, d.retained(e.ctx))
+// prepareRules must be called before the samples of a draft change. It gives each rule a history.
+func (e *edit) prepareRules(d *draft) {
+	e.checkRules(d)
+	began := false
+	for i := range d.rules {
+		if r := &d.rules[i]; !r.hasHistory {
+			r.beginHistory(&d.series, d.stored(e.ctx))
+			began = true
+		}
+	}
+	if began {
+		e.ctx.Spend(workLabel*int64(len(d.labels)) + int64(len(d.rules)))
+		d.derive()
+	}
+}
+
+// mayChange reports whether all rules of a draft can follow a change of the samples from a time on. The retention hides the samples for
+// which they cannot, unless it has been extended or the newest samples were deleted. A command that was accepted elsewhere must not fail.
+func (e *edit) mayChange(d *draft, time int64) bool {
+	for i := range d.rules {
+		if time < d.rules[i].horizon {
+			return e.ctx.State.Foreign || e.ctx.State.Replaying
+		}
+	}
+	return true
+}
+
+// setNewest computes the open bucket from rule.before and the newest sample. closes says that the sample has just closed a bucket.
+func (e *edit) setNewest(r *rule, s chunk.Sample, closes bool) {
+	r.open = r.before
+	closed, ok := r.open.advance(s, r.buckets)
+	if ok && (closes || r.interpolates()) {
+		e.writeDest(r, closed, closes)
+	}
+}
+
+// update aggregates buckets again after the samples in the range [from, to] have changed: the buckets at both ends of the range, and for
+// TWA those of the nearest samples outside it.
+func (e *edit) update(d *draft, r *rule, from, to int64) {
+	stored, wasOpen := d.stored(e.ctx), r.open.start
+	times := append(make([]int64, 0, 5), from, to)
+	reopens := to >= wasOpen
+	if hasResults := wasOpen != noBucket || r.removed.Filled(); hasResults && r.interpolates() {
+		if s, ok := r.predecessor(stored, from); ok {
+			times = append(times, s.Time)
+		}
+		s, ok := r.successor(stored, to)
+		if ok {
+			times = append(times, s.Time)
+		}
+		reopens = reopens || !ok || s.Time >= r.before.start
+	}
+	if reopens {
+		e.reopen(d, r)
+	}
+	if wasOpen != noBucket && wasOpen < r.open.start {
+		times = append(times, wasOpen)
+	}
+
+	slices.Sort(times)
+	previous := aggregate.Bucket{Start: noBucket}
+	for _, time := range times {
+		b := r.buckets.At(time)
+		if b != previous && b.Start != r.open.start && r.canReplay(b) {
+			e.rewriteBucket(r, b, stored)
+		}
+		previous = b
+	}
+}
+
+// reopen aggregates the bucket of the newest sample again. If that bucket was closed, it takes its result out of the destination.
+func (e *edit) reopen(d *draft, r *rule) {
+	if d.samples.Len() == 0 {
+		r.open = noProgress(r.open.Kind())
+		r.before = r.open
 		return
 	}
-	if result, ok := r.result(); ok && r.start < b.Start { // TS.DEL has reopened an earlier bucket
-		e.writeDest(r, result, false)
+	wasOpen := r.open.start
+	r.reopen(d.stored(e.ctx), d.samples.Last())
+	start := r.open.start
+	if start < wasOpen || (wasOpen == noBucket && start == r.removed.start && r.removed.Filled()) {
+		e.deleteFromDest(r, start, start)
 	}
-	*r, _ = r.recompute(b, d.retained(e.ctx))
+}
+
+// rewriteBucket aggregates a closed bucket again.
+func (e *edit) rewriteBucket(r *rule, b aggregate.Bucket, stored aggregate.Source) {
+	p := r.replay(stored, b, b.Last)
+	if s, ok := r.successor(stored, b.Last); ok {
+		p.Follow(s)
+	}
+	if result, ok := p.result(); ok {
+		e.writeDest(r, result, false)
+	} else {
+		e.deleteFromDest(r, b.Start, b.Start)
+	}
 }
 
 // destOf returns the draft of a rule's destination, or nil if the command must not use it.
@@ -110,62 +214,28 @@ func (e *edit) deleteSamples(d *draft, from, to int64) (deleted int, problem str
 			return 0, errDeleteTooOld
 		}
 	}
+	if !isLegacy(e.ctx) {
+		e.prepareRules(d)
+		if !e.mayChange(d, from) {
+			return 0, errRemoved
+		}
+	}
 	last := d.samples.Last().Time
 	deleted = d.samples.Delete(from, to, e.ctx)
-	if deleted > 0 {
-		d.changed = true
-		for i := range d.rules {
-			e.deleteBuckets(d, &d.rules[i], from, to, last)
+	if deleted == 0 {
+		return 0, ""
+	}
+	d.changed = true
+	for i := range d.rules {
+		r := &d.rules[i]
+		if isLegacy(e.ctx) {
+			e.deleteLegacyBuckets(d, r, from, to, last)
+			continue
 		}
+		e.deleteFromDest(r, r.buckets.At(from).End(), r.buckets.At(to).Start-1)
+		e.update(d, r, from, min(to, last))
 	}
 	return deleted, ""
-}
-
-// deleteBuckets updates a rule and its destination after the samples in the range [from, to] were deleted. last was the newest time.
-func (e *edit) deleteBuckets(d *draft, r *rule, from, to, last int64) {
-	source := d.retained(e.ctx)
-	open, low, high := r.buckets.At(last), r.buckets.At(from), r.buckets.At(to)
-	if low.Start < open.Start {
-		e.rewriteBucket(r, low, source)
-		e.deleteFromDest(r, low.End(), high.Start-1)
-	}
-	if high.Start < open.Start {
-		if high != low {
-			e.rewriteBucket(r, high, source)
-		}
-		return
-	}
-
-	var isEmpty bool
-	*r, isEmpty = r.recompute(open, source)
-	if !isEmpty {
-		return
-	}
-
-	// The open bucket is gone, so the destination's last bucket becomes the open one. A replayed effect could not find that.
-	e.wholeForMoves = true
-	var previous chunk.Sample
-	var found bool
-	if dest := e.destOf(r); dest != nil {
-		previous, found = first(dest.retained(e.ctx), 0, open.Start-1, true)
-	}
-	*r, isEmpty = r.recompute(r.buckets.At(previous.Time), source)
-	switch {
-	case isEmpty: // the source no longer has the samples of that bucket, so it stays closed
-		*r = newRule(r.dest, r.open.Kind(), r.buckets)
-	case found:
-		e.deleteFromDest(r, previous.Time, previous.Time)
-	}
-}
-
-// rewriteBucket aggregates a closed bucket again.
-func (e *edit) rewriteBucket(r *rule, b aggregate.Bucket, source aggregate.Source) {
-	next, _ := r.recompute(b, source)
-	if result, ok := next.result(); ok {
-		e.writeDest(r, result, false)
-	} else {
-		e.deleteFromDest(r, b.Start, b.Start)
-	}
 }
 
 func (e *edit) deleteFromDest(r *rule, from, to int64) {

@@ -88,10 +88,13 @@ func newLabel[T string | []byte](name, value T) label {
 	return label{tag, tag[start:][:len(name)], tag[start+len(name):]}
 }
 
-// derive must be called after the labels or the links have changed.
+// derive must be called after the labels or the links have changed, or a rule has got its history.
 func (s *series) derive() {
 	const seriesBytes, labelBytes, linkBytes, ruleBytes = 144, 64, 16, 128
 	s.bytes = seriesBytes + ruleBytes*int64(len(s.rules))
+	if size := s.carrierSize(); size > 0 { // the histories count as the rule that they are saved as
+		s.bytes += ruleBytes + linkBytes + int64(size)
+	}
 	s.tags, s.links = nil, nil
 	for _, l := range s.labels {
 		s.tags = append(s.tags, l.tag)
@@ -139,7 +142,7 @@ func (s *series) put(next chunk.Sample, p policy, work module.Meter) bool {
 		work.Spend(chunk.WorkAppend)
 		oldest := s.oldest()
 		if s.samples.Append(next, s.chunkSize) && oldest > 0 {
-			s.samples.Trim(oldest, work)
+			s.trim(oldest, work)
 		}
 		return true
 	}
@@ -152,6 +155,37 @@ func (s *series) put(next chunk.Sample, p policy, work module.Meter) bool {
 	}
 	s.samples.Put(next, s.chunkSize, work)
 	return true
+}
+
+// trim removes chunks whose samples are all older than a time. The histories of the rules take over their share of the buckets.
+func (s *series) trim(time int64, work module.Meter) {
+	const maxRuleWork = 1 << 20
+	hasHistory, maxSamples := s.hasHistory(), math.MaxInt
+	if hasHistory {
+		maxSamples = maxRuleWork / len(s.rules)
+	}
+	end := s.samples.Expired(time, maxSamples)
+	if end < 0 {
+		return
+	}
+	if hasHistory {
+		for old := range s.samples.Samples(0, end, false, work) {
+			work.Spend(int64(len(s.rules)))
+			for i := range s.rules {
+				if r := &s.rules[i]; r.hasHistory {
+					r.forget(old)
+				}
+			}
+		}
+	}
+	s.samples.Delete(0, end, work)
+}
+
+// stored returns all samples, including those that the retention hides and has not removed yet.
+func (s *series) stored(work module.Meter) aggregate.Source {
+	return func(from, to int64, reverse bool) iter.Seq[chunk.Sample] {
+		return s.samples.Samples(from, to, reverse, work)
+	}
 }
 
 // retained returns the samples that are within the retention.

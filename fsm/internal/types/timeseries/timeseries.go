@@ -5,10 +5,11 @@
 // keeps the index of labels, and the commands on keys know what to do with rules.
 //
 //   - Package chunk stores samples, and package aggregate summarizes them. They know nothing of keys.
-//   - series.go and rule.go implement the value, and rdb.go and pieces.go its formats.
+//   - series.go and rule.go implement the value, and rdb.go, history.go and pieces.go its formats.
 //   - edit.go lets a command change several series, or none if it is stopped. samples.go has these changes.
-//   - options.go, ranges.go and filter.go parse arguments, and parameters.go declares the defaults.
+//   - arguments.go, options.go, ranges.go and filter.go parse arguments, and parameters.go declares the defaults.
 //   - cmd_*.go are the handlers, results.go writes their replies, and errors.go has their errors.
+//   - legacy_*.go have the behavior below feature level 13, where it differs.
 //
 // docs/internals/decisions/time-series.md explains the reasons for this design.
 package timeseries
@@ -92,7 +93,7 @@ func seriesCommands() []*command.Spec {
 			Handler: call.Handler(createCommand), Replicate: call.Replicator(call.ByHandler)},
 		{Name: "ts.alter", Usage: "key " + usageSizes + " " + usageLabels, Since: "8.0.0", Complexity: "O(N) for N labels",
 			Summary: "Change the options or the labels of a time series", Flags: writeFlags, Keys: command.OneKey(command.RW | command.Update),
-			Handler: call.Handler(alterCommand), Replicate: asIs},
+			Handler: call.Handler(alterCommand), Replicate: call.Replicator(replicateAlter)},
 		{Name: "ts.createrule", Usage: "sourceKey:key destKey:key AGGREGATION aggregator bucketDuration:integer [alignTimestamp:integer]",
 			Since: "8.0.0", Complexity: "O(N) for N rules", Summary: "Create a rule that aggregates one time series into another",
 			Flags: command.Write, Keys: bothEnds, Handler: call.Handler(createRuleCommand), Replicate: asIs,
@@ -167,8 +168,8 @@ func queryCommands() []*command.Spec {
 		declare("ts.queryindex", "filterExpr [filterExpr ...]", perSeries, "List the time series that match a filter", parseQueryIndex),
 		declare("ts.mget", "[LATEST] "+usageFilter, perSeries, "Return the last sample of each time series that matches a filter", parseMGet),
 		declare("ts.mrange", ranges, perSample, "Return a range of each time series that matches a filter",
-			func(args words) (*query, string) { return parseMRange(args, false) }),
+			func(args words, legacy bool) (*query, string) { return parseMRange(args, false, legacy) }),
 		declare("ts.mrevrange", ranges, perSample, "Return a range of each time series that matches a filter, newest first",
-			func(args words) (*query, string) { return parseMRange(args, true) }),
+			func(args words, legacy bool) (*query, string) { return parseMRange(args, true, legacy) }),
 	}
 }

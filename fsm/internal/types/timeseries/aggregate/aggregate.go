@@ -3,8 +3,8 @@
 // An Accumulator computes one value from the samples of a bucket. Buckets says where the buckets are. A Query selects the samples of a
 // range, and turns them into one sample per bucket. Reduce combines several series into one.
 //
-// The formulas are those of RedisTimeSeries, because a rule's Accumulator moves between the two servers in the middle of a bucket. Every
-// product that is added to something is converted explicitly, which keeps the compiler from fusing the two operations.
+// A rule's Accumulator moves between RedisTimeSeries and redraft in the middle of a bucket, so it can be converted to Redis' form and back
+// (legacy.go). Every product that is added to something is converted explicitly, which keeps the compiler from fusing the two operations.
 package aggregate
 
 import (
@@ -57,7 +57,10 @@ func (k Kind) Lower() string { return strings.ToLower(names[k]) }
 func (k Kind) Accepts(v float64) bool { return k == CountAll || math.IsNaN(v) == (k == CountNaN) }
 
 // Reduces reports whether Reduce can use the aggregator, which must not depend on the order of the values.
-func (k Kind) Reduces() bool { return k != None && k != First && k != Last && k != TWA }
+func (k Kind) Reduces() bool { return k != None && k.IgnoresOrder() }
+
+// IgnoresOrder reports whether the result is the same, apart from rounding, in whatever order the samples come.
+func (k Kind) IgnoresOrder() bool { return k != First && k != Last && k != TWA }
 
 func (k Kind) counts() bool { return k == Count || k == CountNaN || k == CountAll }
 
@@ -89,10 +92,13 @@ func later(time, duration int64) int64 { return time + min(duration, math.MaxInt
 // An Accumulator holds what an aggregator needs to know of the samples of a bucket. It may get them in either direction.
 type Accumulator struct {
 	kind   Kind
+	legacy bool    // see NewLegacy
 	filled bool    // it has accepted a sample
 	flag   bool    // Avg: a is the mean, because the sum would overflow. TWA: previous is set
 	count  uint64  // for Avg, First, TWA and the deviations
 	a, b   float64 // a is the result or the sum so far. b is the sum of squares. For Min, Max and Range, they are the maximum and minimum
+
+	origin, scale float64 // only for the deviations; see variance.go
 
 	// Only for TWA.
 	previous    chunk.Sample
@@ -102,7 +108,7 @@ type Accumulator struct {
 
 // New returns an empty accumulator.
 func New(kind Kind) Accumulator {
-	acc := Accumulator{kind: kind}
+	acc := Accumulator{kind: kind, scale: 1}
 	switch kind {
 	case Min, Max, Range:
 		acc.a, acc.b = -math.MaxFloat64, math.MaxFloat64
@@ -122,12 +128,13 @@ func (acc *Accumulator) Filled() bool { return acc.filled }
 func (acc *Accumulator) Begin(near, far int64) {
 	old := *acc
 	*acc = New(old.kind)
+	acc.legacy = old.legacy
 	switch old.kind {
 	case Last:
 		acc.a = old.a
 	case TWA:
 		acc.near, acc.far = near, far
-		if old.filled {
+		if old.filled || (old.flag && !old.legacy) {
 			acc.Precede(old.previous)
 		}
 	}
@@ -135,6 +142,11 @@ func (acc *Accumulator) Begin(near, far int64) {
 
 // Precede tells an empty accumulator for TWA of the nearest sample before its bucket.
 func (acc *Accumulator) Precede(s chunk.Sample) { acc.previous, acc.flag = s, true }
+
+// Previous returns the last sample that an accumulator for TWA has accepted, or has been told of by Precede. ok is false if there is none.
+func (acc *Accumulator) Previous() (_ chunk.Sample, ok bool) {
+	return acc.previous, acc.kind == TWA && (acc.filled || acc.flag)
+}
 
 // Follow tells the accumulator of the nearest sample after its bucket. That matters only to TWA.
 func (acc *Accumulator) Follow(s chunk.Sample) {
@@ -172,9 +184,7 @@ func (acc *Accumulator) Add(s chunk.Sample) {
 	case TWA:
 		acc.addToArea(s)
 	default:
-		acc.a += v
-		acc.b += float64(v * v)
-		acc.count++
+		acc.addToVariance(v)
 	}
 	acc.filled = true
 }
@@ -236,24 +246,8 @@ func (acc *Accumulator) Value() float64 {
 		return acc.previous.Value
 	case kind == TWA:
 		return acc.a / span(acc.first, acc.last)
-	case kind == VarP || kind == VarS:
-		return acc.variance(kind == VarS)
-	case kind == StdP || kind == StdS:
-		return math.Sqrt(acc.variance(kind == StdS))
+	case kind.isDeviation():
+		return acc.deviation()
 	}
 	return acc.a
-}
-
-func (acc *Accumulator) variance(ofSample bool) float64 {
-	n := float64(acc.count)
-	mean := acc.a / n
-	v := (acc.b - 2*acc.a*acc.a/n + float64(mean*mean*n)) / n
-	v = max(0, v) // rounding can make it negative
-	switch {
-	case !ofSample:
-		return v
-	case acc.count == 1:
-		return 0
-	}
-	return v * n / (n - 1)
 }

@@ -26,6 +26,9 @@ type Query struct {
 	Buckets Buckets
 	Offset  int64 // what is added to the start of a bucket to get its timestamp
 	Empty   bool  // the result includes the empty buckets between the others
+
+	// Legacy selects the results of feature level 12: those of NewLegacy, and in reverse, First and Last change places.
+	Legacy bool
 }
 
 // A Sink receives the result of a query, and returns false if it wants no more. isEmpty is set for a bucket without samples.
@@ -41,9 +44,25 @@ func (q *Query) Run(source Source, latest *chunk.Sample, sink Sink) {
 		}
 		return
 	}
-	w := walk{Query: q, source: source, sink: sink, acc: New(q.Kind)}
+	w := walk{Query: q, source: source, sink: sink, acc: q.newAccumulator()}
 	w.run(q.selected(source, latest))
 }
+
+// newAccumulator returns the accumulator for samples that come in the direction of the query.
+func (q *Query) newAccumulator() Accumulator {
+	switch {
+	case q.Legacy:
+		return NewLegacy(q.Kind)
+	case q.Reverse && q.Kind == First:
+		return New(Last)
+	case q.Reverse && q.Kind == Last:
+		return New(First)
+	}
+	return New(q.Kind)
+}
+
+// FewTimes is the length of Query.Times up to which each time is looked up separately.
+const FewTimes = 128
 
 // selected yields the samples that pass the filters, in the direction of the query.
 func (q *Query) selected(source Source, latest *chunk.Sample) iter.Seq[chunk.Sample] {
@@ -65,6 +84,10 @@ func (q *Query) selected(source Source, latest *chunk.Sample) iter.Seq[chunk.Sam
 			scan(q.From, q.To)
 			return
 		}
+		if len(q.Times) > FewTimes {
+			q.scanTimes(source, latest, offer)
+			return
+		}
 		times := slices.All(q.Times)
 		if q.Reverse {
 			times = slices.Backward(q.Times)
@@ -73,6 +96,48 @@ func (q *Query) selected(source Source, latest *chunk.Sample) iter.Seq[chunk.Sam
 			if q.From <= time && time <= q.To && !scan(time, time) {
 				return
 			}
+		}
+	}
+}
+
+// scanTimes passes the samples at the query's times to yield. A lookup decodes a whole chunk, so after each one it reads on, until it has
+// passed many samples in vain.
+func (q *Query) scanTimes(source Source, latest *chunk.Sample, yield func(chunk.Sample) bool) {
+	const maxMisses = 1024
+	span := Query{From: q.From, To: q.To, Reverse: q.Reverse}
+	for done := false; !done; {
+		low, _ := slices.BinarySearch(q.Times, span.From)
+		high, isLast := slices.BinarySearch(q.Times, span.To)
+		if isLast {
+			high++
+		}
+		if low >= high {
+			return
+		}
+		span.From = q.Times[low]
+		span.To = q.Times[high-1]
+
+		done = true
+		misses := 0
+		for s := range span.selected(source, latest) {
+			if _, wanted := slices.BinarySearch(q.Times[low:high], s.Time); wanted {
+				if !yield(s) {
+					return
+				}
+				misses = 0
+				continue
+			}
+			misses++
+			if misses < maxMisses {
+				continue
+			}
+			if q.Reverse {
+				span.To = s.Time
+			} else {
+				span.From = s.Time
+			}
+			done = false
+			break
 		}
 	}
 }
@@ -109,7 +174,7 @@ func (w *walk) run(samples iter.Seq[chunk.Sample]) {
 			}
 			begun = true
 		case !w.bucket.Contains(s.Time):
-			w.acc.Follow(s)
+			w.follow(s)
 			if !w.leave() || (w.Empty && !w.fill(w.beyond(w.bucket), w.Buckets.At(s.Time), &[2]chunk.Sample{previous, s})) {
 				return
 			}
@@ -130,6 +195,35 @@ func (w *walk) run(samples iter.Seq[chunk.Sample]) {
 	if fillsEnds {
 		w.fill(near, Bucket{-1, -1}, nil)
 	}
+}
+
+// follow tells the accumulator of the first sample beyond its bucket. If that is NaN, TWA looks further.
+func (w *walk) follow(s chunk.Sample) {
+	if !w.Legacy && math.IsNaN(s.Value) && w.acc.Filled() {
+		if after := w.neighbors(s.Time, w.Reverse, 1); len(after) > 0 {
+			s = after[0]
+		}
+	}
+	w.acc.Follow(s)
+}
+
+// emptyValue returns the result for a bucket without an accepted sample. It is not for TWA.
+func (w *walk) emptyValue(b Bucket) float64 {
+	switch {
+	case w.acc.kind == w.Kind:
+		empty := w.acc
+		empty.Begin(0, 0)
+		return empty.Value()
+	case w.Kind == Last: // the walk has not yet reached the value that still holds
+		older := *w.Query
+		older.To = b.Start - 1
+		for s := range older.selected(w.source, nil) {
+			if !math.IsNaN(s.Value) {
+				return s.Value
+			}
+		}
+	}
+	return math.NaN()
 }
 
 // directed returns two times in the direction of the query.
@@ -165,6 +259,8 @@ func (w *walk) leave() bool {
 		return true
 	case !w.acc.Filled() && w.Kind == TWA:
 		return w.emit(w.bucket, w.estimate(), false)
+	case !w.acc.Filled():
+		return w.emit(w.bucket, w.emptyValue(w.bucket), false)
 	}
 	return w.emit(w.bucket, w.acc.Value(), false)
 }
@@ -176,8 +272,7 @@ func (w *walk) fill(time int64, stop Bucket, around *[2]chunk.Sample) bool {
 	if b == stop {
 		return true
 	}
-	empty := w.acc
-	empty.Begin(0, 0)
+	value := w.emptyValue(b)
 	var line [2]chunk.Sample
 	if w.Kind == TWA {
 		var ok bool
@@ -188,7 +283,6 @@ func (w *walk) fill(time int64, stop Bucket, around *[2]chunk.Sample) bool {
 	}
 	_, far := w.directed(w.From, w.To)
 	for ; b != stop; b = w.Buckets.At(w.beyond(b)) {
-		value := empty.Value()
 		if w.Kind == TWA {
 			value = w.meanOnLine(line[0], line[1], b)
 		}
@@ -258,9 +352,9 @@ func (w *walk) neighbors(time int64, older bool, n int) (found []chunk.Sample) {
 	return found
 }
 
-// Reduce combines several series into one, which has a sample for each time that any of them has. The samples of each series must be in
-// rising order. Reduce passes the result to sink in the same order.
-func Reduce(kind Kind, series [][]chunk.Sample, work module.Meter, sink func(chunk.Sample)) {
+// Reduce combines several series into one, which has a sample for each time that any of them has. It aggregates their values with copies
+// of the accumulator empty. The samples of each series must be in rising order. Reduce passes the result to sink in the same order.
+func Reduce(empty Accumulator, series [][]chunk.Sample, work module.Meter, sink func(chunk.Sample)) {
 	// A heap of what is left of each series. Equal times are ordered by series, so that rounding does not depend on the heap's layout.
 	type rest struct {
 		samples []chunk.Sample
@@ -278,7 +372,7 @@ func Reduce(kind Kind, series [][]chunk.Sample, work module.Meter, sink func(chu
 	slices.SortFunc(heap, compare)
 
 	for len(heap) > 0 {
-		result, acc := chunk.Sample{Time: heap[0].samples[0].Time, Value: math.NaN()}, New(kind)
+		result, acc := chunk.Sample{Time: heap[0].samples[0].Time, Value: math.NaN()}, empty
 		for len(heap) > 0 && heap[0].samples[0].Time == result.Time {
 			acc.Add(heap[0].samples[0])
 			heap[0].samples = heap[0].samples[1:]
@@ -288,7 +382,7 @@ func Reduce(kind Kind, series [][]chunk.Sample, work module.Meter, sink func(chu
 			}
 			work.Spend(1 + siftDown(heap, compare))
 		}
-		if acc.Filled() || kind.counts() {
+		if acc.Filled() || acc.kind.counts() {
 			result.Value = acc.Value()
 		}
 		sink(result)

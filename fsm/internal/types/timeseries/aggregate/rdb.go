@@ -16,7 +16,7 @@ const (
 	versionFilled       = 9 // added Accumulator.filled
 )
 
-// Save writes the accumulator as RedisTimeSeries does, without its kind. Its samples must have come from the oldest on.
+// Save writes a legacy accumulator as RedisTimeSeries does, without its kind. Its samples must have come from the oldest on.
 func (acc *Accumulator) Save(w *snapshot.ModuleWriter) {
 	number := func(v float64) { w.Double(math.Float64frombits(chunk.Bits(v))) }
 	flag := func(set bool) {
@@ -54,13 +54,13 @@ func (acc *Accumulator) Save(w *snapshot.ModuleWriter) {
 // maxCount is the highest count of Avg, which is stored as a float64. The count stops there, so that what is saved can always be loaded.
 const maxCount = 1 << 53
 
-// Load reads an accumulator in any version. begun says whether its rule has seen a sample. ok is false if the accumulator is invalid.
+// Load reads a legacy accumulator in any version. begun says whether its rule has seen a sample. ok is false if the accumulator is invalid.
 func Load(r *snapshot.ModuleReader, kind uint64, begun bool) (acc Accumulator, ok bool) {
 	if kind == uint64(None) || kind > uint64(CountAll) {
 		return acc, false
 	}
 	version := r.ID().Version
-	acc = Accumulator{kind: Kind(kind), filled: begun}
+	acc = Accumulator{kind: Kind(kind), legacy: true, filled: begun, scale: 1}
 	if version >= versionFilled {
 		acc.filled = r.Unsigned() != 0
 	}

@@ -43,6 +43,9 @@ func (l *List) IsRaw() bool { return l.open.raw }
 // Len returns the number of samples.
 func (l *List) Len() int { return l.closedLen + l.open.Len() }
 
+// First returns the oldest sample, or the zero value if the list is empty.
+func (l *List) First() Sample { return l.chunkFor(math.MinInt64).First() }
+
 // Last returns the newest sample, or the zero value if the list is empty.
 func (l *List) Last() Sample { return l.open.Last() }
 
@@ -310,20 +313,22 @@ func (l *List) Delete(from, to int64, work module.Meter) (deleted int) {
 	return deleted
 }
 
-// maxTrimmed is the number of chunks that one call of Trim removes at most. It keeps a write cheap after the retention was shortened.
-const maxTrimmed = 256
+// maxExpired is the number of chunks that one call of Expired covers at most. It keeps a write cheap after the retention was shortened.
+const maxExpired = 256
 
-// Trim removes the closed chunks whose samples are all older than a time, or as many of them as maxTrimmed allows.
-func (l *List) Trim(time int64, work module.Meter) {
-	end, n := int64(-1), 0
+// Expired returns the time at which the closed chunks end whose samples are all older than a time, or -1 if there are none. It covers at
+// most maxExpired chunks, and after the first two it also stops at maxSamples.
+func (l *List) Expired(time int64, maxSamples int) (end int64) {
+	end = -1
+	chunks, samples := 0, 0
 	for c := range l.Chunks(math.MinInt64) {
-		if c == &l.open || c.end.time >= time || n == maxTrimmed {
+		isEnough := chunks == maxExpired || (chunks >= 2 && samples >= maxSamples)
+		if c == &l.open || c.end.time >= time || isEnough {
 			break
 		}
 		end = c.end.time
-		n++
+		chunks++
+		samples += c.Len()
 	}
-	if n > 0 {
-		l.Delete(0, end, work)
-	}
+	return end
 }

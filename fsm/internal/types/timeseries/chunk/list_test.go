@@ -90,13 +90,13 @@ func TestCopiesChangeIndependently(t *testing.T) {
 	}
 }
 
-func TestTrimRemovesWholeChunks(t *testing.T) {
+func TestWholeChunksExpire(t *testing.T) {
 	l := NewList(true)
 	for i := range int64(10) {
 		l.Append(Sample{i, 0}, 48) // three samples in each chunk
 	}
 	for _, c := range []struct{ before, first int64 }{{2, 0}, {3, 3}, {8, 6}, {100, 9}} {
-		l.Trim(c.before, new(module.Tally))
+		l.Delete(0, l.Expired(c.before, 100), new(module.Tally))
 		if got := all(&l)[0].Time; got != c.first {
 			t.Errorf("after trimming before %d the first sample is %d, want %d", c.before, got, c.first)
 		}

@@ -1,0 +1,94 @@
+package timeseries
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/timeseries/aggregate"
+	"github.com/redraftdb/redraft/fsm/internal/types/timeseries/chunk"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// Redis' encoding of a series has no place for the histories of its rules. So they are saved as the name of the destination of one more
+// rule, the carrier, which comes last. Redis finds no such key, and drops the carrier as it drops any rule whose destination was deleted.
+//
+// The name is carrierPrefix and a record for each rule: the byte 0 if it has no history, or else the byte 1, the horizon, and three times a
+// start and the state of an accumulator, for open, before and removed. Numbers have 8 bytes, and are little-endian.
+const (
+	carrierPrefix = "\x00redraft-rules\x00"
+	historySize   = 8 + 3*(8+aggregate.StateSize)
+)
+
+// carrierSize returns the length of the carrier's name, or 0 if the series needs no carrier.
+func (s *series) carrierSize() int {
+	histories := 0
+	for i := range s.rules {
+		if s.rules[i].hasHistory {
+			histories++
+		}
+	}
+	if histories == 0 {
+		return 0
+	}
+	return len(carrierPrefix) + len(s.rules) + histories*historySize
+}
+
+// carrier returns the rule that holds the histories.
+func (s *series) carrier() rule {
+	name := append(make([]byte, 0, s.carrierSize()), carrierPrefix...)
+	for i := range s.rules {
+		r := &s.rules[i]
+		if !r.hasHistory {
+			name = append(name, 0)
+			continue
+		}
+		name = append(name, 1)
+		name = binary.LittleEndian.AppendUint64(name, uint64(r.horizon))
+		for _, p := range [...]*progress{&r.open, &r.before, &r.removed} {
+			name = binary.LittleEndian.AppendUint64(name, uint64(p.start))
+			name = p.AppendState(name)
+		}
+	}
+	return newRule(string(name), aggregate.Count, aggregate.Buckets{Duration: 1})
+}
+
+// unpackCarrier returns the rules that were loaded, with their histories and without the carrier. It ignores histories that do not match
+// the rules, as may happen if Redis has saved the series.
+func unpackCarrier(loaded []rule) []rule {
+	if len(loaded) == 0 {
+		return loaded
+	}
+	last := len(loaded) - 1
+	records, isCarrier := strings.CutPrefix(loaded[last].dest, carrierPrefix)
+	if !isCarrier || loaded[last].open.start != noBucket {
+		return loaded
+	}
+	in := wire.NewReader([]byte(records))
+	rules := make([]rule, last)
+	for i := range rules {
+		rules[i] = loaded[i]
+		if in.Byte() != 0 && !rules[i].readHistory(&in) {
+			return loaded[:last]
+		}
+	}
+	if !in.Done() {
+		return loaded[:last]
+	}
+	return rules
+}
+
+// readHistory reads the record of a rule, and reports whether it is valid and matches the rule.
+func (r *rule) readHistory(in *wire.Reader) (ok bool) {
+	saved := r.open
+	r.hasHistory = true
+	r.horizon = int64(in.Uint64())
+	for _, p := range [...]*progress{&r.open, &r.before, &r.removed} {
+		p.start = int64(in.Uint64())
+		p.Accumulator, ok = aggregate.ReadState(in, saved.Kind())
+		if !ok || p.start < noBucket {
+			return false
+		}
+	}
+	legacy := r.open.Legacy()
+	return r.horizon >= 0 && r.open.start == saved.start && chunk.Bits(legacy.Value()) == chunk.Bits(saved.Value())
+}
