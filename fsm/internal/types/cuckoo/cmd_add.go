@@ -56,6 +56,8 @@ type insertion struct {
 	noCreate bool
 	unique   bool // items that the filter may contain are skipped
 	single   bool // the reply is not an array
+
+	maxLayers int64 // the command fails if it needs more layers; 0 for no limit
 }
 
 func (ins insertion) parseAndRun(ctx *call.Context) {
@@ -83,18 +85,25 @@ func (ins insertion) run(ctx *call.Context) {
 		s.capacity = cmp.Or(ins.capacity, s.capacity)
 		f = prepare(ctx, s)
 	}
-	if hasMaxLayers(ctx, f) {
+	limit := layerLimit(ctx)
+	if limit > 0 && int64(len(f.layers)) >= limit {
 		ctx.Out.Error(errMaxLayers)
 		return
+	}
+	if ctx.State.Level >= call.LevelDefaults {
+		ins.maxLayers = limit
 	}
 	if found {
 		// This must follow the check of the parameter. From here on, the target of a move repeats the command, without that check.
 		f = datatype.Writable[*filter](ctx, key, ref)
 	}
 	var buf [8]placement
-	placements, ok := f.insert(buf[:0], ctx.DB.Memory(), ctx, ins.items, ins.unique)
-	if !ok {
-		ctx.Out.Error(errTooLarge)
+	placements, problem := f.insert(buf[:0], ctx.DB.Memory(), ctx, ins)
+	if problem != "" {
+		if problem == errMaxLayers { // the target of a move must not repeat the command, which it would accept
+			ctx.Result.Effects.Incomplete = true
+		}
+		ctx.Out.Error(problem)
 		return
 	}
 	if !found {

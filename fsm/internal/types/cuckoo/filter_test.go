@@ -56,7 +56,7 @@ func filled(m *value.Memory, capacity int64, items int) *filter {
 	s := defaultSettings()
 	s.capacity = capacity
 	f, _ := newFilter(s.shape())
-	f.insert(nil, m, unlimited(), numbered(0, items), false)
+	f.insert(nil, m, unlimited(), insertion{items: numbered(0, items)})
 	return f
 }
 
@@ -97,7 +97,7 @@ func changeAtRandom(t *testing.T, r *rand.Rand, m *value.Memory, b budget, f *fi
 		f.spendCompaction(b, allLayers)
 		f.compact(m, allLayers)
 	case n < 3:
-		placements, _ := f.insert(nil, m, b, items[i:min(i+20, len(items))], n == 1)
+		placements, _ := f.insert(nil, m, b, insertion{items: items[i:min(i+20, len(items))], unique: n == 1})
 		for j, p := range placements {
 			if p.outcome == added {
 				counts[i+j]++
@@ -131,7 +131,7 @@ func TestWorkGrowsWithItems(t *testing.T) {
 		m, b := newMemory(), unlimited()
 		f := filled(m, int64(n), 0)
 		items := numbered(0, n)
-		f.insert(nil, m, b, items, false)
+		f.insert(nil, m, b, insertion{items: items})
 		for _, item := range items {
 			f.remove(m, b, markOf(item))
 		}
@@ -150,7 +150,7 @@ func TestInsertCopiesOnePage(t *testing.T) {
 	seen := filled(m, 1<<17, 1000)
 	m.Pin()
 	fork := seen.Fork(m).(*filter)
-	fork.insert(nil, m, unlimited(), numbered(-1, 0), false)
+	fork.insert(nil, m, unlimited(), insertion{items: numbered(-1, 0)})
 	copied := 0
 	for i := range uint64(16) {
 		if &fork.last().slots.Page(i)[0] != &seen.last().slots.Page(i)[0] {
@@ -170,6 +170,6 @@ func BenchmarkInsert(b *testing.B) {
 		if i == 0 {
 			f = filled(m, 1<<17, 0)
 		}
-		f.insert(buf[:0], m, work, items[i:i+1], false)
+		f.insert(buf[:0], m, work, insertion{items: items[i : i+1]})
 	}
 }

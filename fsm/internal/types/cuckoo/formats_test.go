@@ -144,7 +144,7 @@ func TestLayersMustMatchShape(t *testing.T) {
 func checkUsable(t *testing.T, f *filter) {
 	m, items := newMemory(), numbered(0, 20)
 	within(1<<20, func(b budget) {
-		placements, _ := f.insert(nil, m, b, items, false)
+		placements, _ := f.insert(nil, m, b, insertion{items: items})
 		for i, p := range placements {
 			if p.outcome == added && !f.has(markOf(items[i])) {
 				t.Fatalf("item %d is missing", i)

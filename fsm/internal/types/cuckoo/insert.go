@@ -23,6 +23,7 @@ const (
 	present          // not added, because the filter may already contain it
 	full             // not added, because the filter does not scale
 	tooLarge         // not added, because another layer would exceed a limit
+	tooDeep          // not added, because another layer would exceed insertion.maxLayers
 )
 
 // A placement is the outcome for an item and, if it was added, what it takes to undo that.
@@ -33,43 +34,47 @@ type placement struct {
 	slot      uint32 // the slot that was empty before
 }
 
-// insert adds items, and appends their placements to dst. With unique, it skips the items that the filter may contain.
+// insert adds the items of an insertion, and appends their placements to dst. It returns an error text, or an empty string.
 //
 // Whether an item needs evictions or a new layer depends on the items before it, so the work cannot be counted in advance. Instead, insert
-// undoes all of its changes if b stops it. It also does so, and returns false, if the filter would become too large.
-func (f *filter) insert(dst []placement, m *value.Memory, b budget, items [][]byte, unique bool) (_ []placement, ok bool) {
+// undoes all of its changes if b stops it. It also does so, and returns an error, if the filter would exceed a limit.
+func (f *filter) insert(dst []placement, m *value.Memory, b budget, ins insertion) (_ []placement, problem string) {
 	first, layers := len(dst), len(f.layers)
+	ok := false
 	defer func() {
 		if !ok {
 			f.undo(m, dst[first:], layers)
 		}
 	}()
-	for _, item := range items {
+	for _, item := range ins.items {
 		b.Spend(workOfHash(item))
 		k := markOf(item)
-		if unique {
+		if ins.unique {
 			b.Spend(f.workOfLookup())
 			if f.has(k) {
 				dst = append(dst, placement{outcome: present})
 				continue
 			}
 		}
-		p := f.place(m, b, k)
+		p := f.place(m, b, k, ins.maxLayers)
 		switch p.outcome {
 		case added:
 			f.items++
 		case tooLarge:
-			return nil, false
+			return nil, errTooLarge
+		case tooDeep:
+			return nil, errMaxLayers
 		}
 		dst = append(dst, p)
 	}
-	return dst, true
+	ok = true
+	return dst, ""
 }
 
 func workOfHash(item []byte) int64 { return int64(len(item) / (call.BytesPerUnit / 2)) }
 
 // place stores a fingerprint. If b stops it, or the outcome is not added, the filter is unchanged.
-func (f *filter) place(m *value.Memory, b budget, k mark) placement {
+func (f *filter) place(m *value.Memory, b budget, k mark, layerLimit int64) placement {
 	for i := range slices.Backward(f.layers) {
 		b.Spend(f.workOfLayer())
 		l := &f.layers[i]
@@ -89,6 +94,9 @@ func (f *filter) place(m *value.Memory, b budget, k mark) placement {
 
 	if !f.scales() {
 		return placement{outcome: full}
+	}
+	if layerLimit > 0 && int64(len(f.layers)) >= layerLimit {
+		return placement{outcome: tooDeep}
 	}
 	next, ok := f.nextLayer()
 	if !ok {

@@ -68,11 +68,14 @@ func configured(ctx *call.Context) settings {
 		expansion: values.Int(paramExpansion)}
 }
 
-// hasMaxLayers reports whether cf-max-expansions forbids adding items to a filter. It does not apply to a command that has already been
+// layerLimit returns cf-max-expansions, or 0 if there is no limit. The limit does not apply to a command that has already been
 // accepted elsewhere: by the source of a migration, or by the source of a move.
-func hasMaxLayers(ctx *call.Context, f *filter) bool {
+func layerLimit(ctx *call.Context) int64 {
 	values, ok := machine.SettingsOf(ctx)
-	return ok && !ctx.State.Foreign && int64(len(f.layers)) >= values.Int(paramMaxLayers)
+	if !ok || ctx.State.Foreign {
+		return 0
+	}
+	return values.Int(paramMaxLayers)
 }
 
 // announce is called when the command has created a filter of the given shape. Replicas and the target of a move do not have the

@@ -78,3 +78,20 @@ func TestMovesGetSameFilters(t *testing.T) {
 		v.CatchUp(line, "f")
 	}
 }
+
+// TestInsertStaysWithinMaxExpansions: a command that needs too many layers adds nothing, here and at the target of a move.
+func TestInsertStaysWithinMaxExpansions(t *testing.T) {
+	insert := "CF.INSERT f ITEMS" + strings.Repeat(" a", 200)
+	l := machinetest.NewLatestLog(t)
+	l.Says("-Maximum expansions reached", insert)
+	l.Says(":0", "EXISTS f")
+	l.Says("#t", "CF.ADD f b")
+	v := machinetest.BeginMove(l, machinetest.NewDataLog(l, 1), machinetest.SlotsOf("f")).Send()
+	l.Says("-Maximum expansions reached", insert)
+	l.Says("items:1 deletes:0 filters:1 ", "CF.DEBUG f")
+	v.CatchUp(insert, "f")
+
+	old := machinetest.NewLogAt(t, call.LevelDefaults-1)
+	old.Says("#t", insert)
+	old.Says("filters:50 ", "CF.DEBUG f")
+}
