@@ -13,6 +13,9 @@ type MemoryUse = keyspace.MemoryUse
 // Used returns how many bytes the data took after the last entry.
 func (m *Machine) Used() int64 { return m.core().Used() }
 
+// Unallocated returns the part of Used that takes no memory on this node yet, such as the untouched pages of a filter or a bitmap.
+func (m *Machine) Unallocated() int64 { return m.core().Unallocated() }
+
 // SnapshotBytes returns an approximate upper bound for the size of a snapshot after the last entry.
 func (m *Machine) SnapshotBytes() int64 { return m.Used() + search.Of(m.core()).CacheBytes() }
 

@@ -8,13 +8,18 @@ import (
 	"github.com/redraftdb/redraft/server/internal/procmem"
 )
 
-// newMemoryMonitor returns the monitor that watches the memory of the process. usedMemory is groups.Set.UsedMemory.
-func newMemoryMonitor(o Options, usedMemory func() int64) *procmem.Monitor {
-	root := o.systemRoot
+// newMemoryMonitor returns the monitor that watches the memory of the process.
+func (s *Server) newMemoryMonitor() *procmem.Monitor {
+	root := s.options.systemRoot
 	if root == nil {
 		root = os.DirFS("/")
 	}
-	return procmem.New(procmem.Config{Cgroup: cgroup.Find(root).Read, Counted: usedMemory, Shared: o.SharedProcess})
+	return procmem.New(procmem.Config{
+		Cgroup:      cgroup.Find(root).Read,
+		Counted:     func() int64 { return s.groups.UsedMemory() },
+		Unallocated: func() int64 { return s.groups.UnallocatedMemory() },
+		Shared:      s.options.SharedProcess,
+	})
 }
 
 // DataLimit returns how many bytes a group's data may occupy on this node, regardless of maxmemory, or 0 if that is unknown. The group's

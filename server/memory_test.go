@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -79,6 +80,31 @@ func testCgroupLimit(t *testing.T, attach func(testing.TB, *node)) {
 		c.expect("set c 1", "+OK")
 		wantInfo(t, c.info("memory"), map[string]string{"memory_writes_refused": "0", "cgroup_memory_limit": "1000000",
 			"total_system_memory": "1000000"})
+	})
+}
+
+// TestEmptyValuesNeedMemory: the limit of the cgroup covers memory that a value has not touched yet. It is not parallel, because the server
+// sets the soft memory limit of the process.
+func TestEmptyValuesNeedMemory(t *testing.T) {
+	const size = 400 << 20
+	root := fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/\n")}, "cg/memory.max": {Data: fmt.Append(nil, int64(1000<<30))},
+		"proc/self/mountinfo": {Data: []byte("30 22 0:26 / /cg rw - cgroup2 cgroup2 rw\n")}}
+	simulate(t, func(t testing.TB) {
+		n := startWith(t, Options{Config: config.New(), systemRoot: root}, fsm.NewestLevel)
+		n.srv.Attach(n.cluster)
+		n.srv.Ready()
+		c := n.dial()
+		room := func() int64 {
+			runtime.GC()
+			return n.srv.DataLimit(0) - n.srv.groups.UsedMemory()
+		}
+		before := room()
+		c.expect(fmt.Sprint("cms.initbydim sketch 1 ", size/4), "+OK")
+		c.expect(fmt.Sprint("setrange string ", size-1, " x"), fmt.Sprint(":", size))
+		if taken := before - room(); taken < 2*size*9/10 {
+			t.Errorf("two values of %d bytes take only %d bytes of the room", size, taken)
+		}
+		c.expect("del sketch string", ":2")
 	})
 }
 

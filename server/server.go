@@ -175,7 +175,7 @@ func (s *Server) prepareNode() {
 	node.Peers.Fatal = node.Fatal
 	findSession := func(id uint64) tracking.Session { return s.sessions.Receiver(id) } // s.sessions is set later
 	node.Tracking = tracking.New(tracking.Config{Log: node.Log, Session: findSession, Local: node.LocalAuthor})
-	node.Memory = newMemoryMonitor(s.options, func() int64 { return s.groups.UsedMemory() })
+	node.Memory = s.newMemoryMonitor()
 	s.groups = groups.NewSet(node)
 	s.leaders = leaders.NewView(node, s.groups)
 	s.health = &health.Checker{Node: node, Groups: s.groups, Leaders: s.leaders}

@@ -113,12 +113,16 @@ func (in *input) full(p []byte) error {
 }
 
 // discard consumes n bytes without keeping them.
-func (in *input) discard(n uint64) error {
+func (in *input) discard(n uint64) error { return in.pieces(n, func([]byte) {}) }
+
+// pieces consumes n bytes, and passes them to visit as they arrive in the buffer.
+func (in *input) pieces(n uint64, visit func([]byte)) error {
 	for n > 0 && in.err == nil {
 		if in.pos == in.end && in.fill() != nil {
 			break
 		}
 		step := min(n, uint64(in.end-in.pos))
+		visit(in.buf[in.pos:][:step])
 		in.pos += int(step)
 		n -= step
 	}

@@ -157,6 +157,14 @@ func (m *ModuleReader) String() (b []byte) {
 	return b
 }
 
+// StringPieces is like String, but needs no memory for a long string. It calls visit with the size of the string and with each of its pieces,
+// which is valid only during the call. After an error, visit may not have seen all pieces.
+func (m *ModuleReader) StringPieces(visit func(size uint64, piece []byte)) {
+	if m.begin(itemString, itemString) {
+		m.err = m.r.stringPieces(visit)
+	}
+}
+
 // ModuleKey writes a key with a module's value. It calls writeItems to write the items of the value.
 func (w *Writer) ModuleKey(key []byte, id ModuleID, writeItems func(*ModuleWriter)) {
 	w.Key(TypeModule2, key)

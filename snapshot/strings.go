@@ -117,6 +117,42 @@ func (r *Reader) appendString(dst []byte) ([]byte, Form, error) {
 	return dst, formOf(kind, dst[begin:]), err
 }
 
+// stringPieces reads a string, and passes its size and each piece of it to visit. It needs no memory for the whole string, unless that is
+// compressed. A piece is valid only during the call.
+func (r *Reader) stringPieces(visit func(size uint64, piece []byte)) error {
+	size, kind, err := r.length()
+	switch {
+	case err != nil:
+	case kind == lengthSpecial:
+		size, err = r.specialPiece(size, visit)
+	case size > r.limits.String:
+		err = r.over(size, r.limits.String)
+	default:
+		err = r.input.pieces(size, func(piece []byte) { visit(size, piece) })
+	}
+	if err != nil {
+		size = 0
+	}
+	if r.progress != nil {
+		r.progress(int(size))
+	}
+	return err
+}
+
+// specialPiece reads a string in a special form, and passes it to visit as a single piece.
+func (r *Reader) specialPiece(special uint64, visit func(size uint64, piece []byte)) (size uint64, err error) {
+	var b []byte
+	if special == specialLZF {
+		b, err = r.appendLZF(nil)
+	} else {
+		b, err = r.appendInt(nil, special)
+	}
+	if err == nil {
+		visit(uint64(len(b)), b)
+	}
+	return uint64(len(b)), err
+}
+
 // formOf returns the form of a string whose length is of the given kind; see length.
 func formOf(kind int, b []byte) Form {
 	switch kind {

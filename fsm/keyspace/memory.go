@@ -65,6 +65,9 @@ func (db *Database) DataBytes() int64 {
 	return u.Data + u.Expires + tableEntrySize*int64(db.keys)
 }
 
+// Unallocated returns the part of DataBytes that takes no memory yet; see value.Sparse. It differs between nodes.
+func (db *Database) Unallocated() int64 { return db.objects.unallocated }
+
 // cellBytes returns the size of the cells in use, excluding those that only a view sees.
 func (db *Database) cellBytes() int64 { return db.mem.Arena.Stats().Live - db.mem.RetiredBytes }
 

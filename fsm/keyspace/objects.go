@@ -20,12 +20,15 @@ type objects struct {
 
 	bytes        int64 // memory of the objects outside the arena
 	retiredBytes int64 // the same, for objects that only a view sees
+	unallocated  int64 // the part of bytes that takes no memory yet; see value.Sparse
 }
 
 type object struct {
 	key   []byte // the key, if it is too long for a record
 	value any
 	bytes int64 // its share of objects.bytes
+
+	unallocated int64 // its share of objects.unallocated
 }
 
 // objectSize is the memory of an object without its key and its value.
@@ -43,12 +46,28 @@ func (it *object) size() int64 {
 	return n
 }
 
+// count measures an object, and adds it to the sums.
+func (o *objects) count(it *object) {
+	it.bytes = it.size()
+	it.unallocated = 0
+	if v, ok := it.value.(value.Sparse); ok {
+		it.unallocated = v.Unallocated()
+	}
+	o.bytes += it.bytes
+	o.unallocated += it.unallocated
+}
+
+// uncount reverses count.
+func (o *objects) uncount(it *object) {
+	o.bytes -= it.bytes
+	o.unallocated -= it.unallocated
+}
+
 // resized updates the memory count after object n was changed in place.
 func (o *objects) resized(n uint32) {
 	it := &o.items[n]
-	o.bytes -= it.bytes
-	it.bytes = it.size()
-	o.bytes += it.bytes
+	o.uncount(it)
+	o.count(it)
 }
 
 // replace makes v the value of object n, which no view sees.
@@ -59,8 +78,7 @@ func (o *objects) replace(n uint32, v any) {
 
 // add adds an object and returns its number.
 func (o *objects) add(it object) uint32 {
-	it.bytes = it.size()
-	o.bytes += it.bytes
+	o.count(&it)
 	if n := len(o.free); n > 0 {
 		i := o.free[n-1]
 		o.free = o.free[:n-1]
@@ -74,7 +92,7 @@ func (o *objects) add(it object) uint32 {
 // drop removes object n: immediately if no view sees it, otherwise when the views that see it are released. born is the epoch in which
 // the object was created.
 func (o *objects) drop(m *value.Memory, n, born uint32) {
-	o.bytes -= o.items[n].bytes
+	o.uncount(&o.items[n])
 	if !m.Private(born) {
 		m.RetireObject(n, born)
 		o.retired++

@@ -24,6 +24,13 @@ type Large interface {
 	Defragment(m *Memory, cursor uint32, limit int) (next uint32, more bool)
 }
 
+// A Sparse value is a Large value that counts memory before it takes it, such as an empty filter. Writing to the value or loading it from a
+// snapshot may take that memory, so a node must keep it free.
+type Sparse interface {
+	// Unallocated returns the part of Bytes that takes no memory yet. It differs between nodes, so Apply must not depend on it.
+	Unallocated() int64
+}
+
 var _ Large = (*Dict)(nil)
 
 // Fork is like Clone with the signature that Large requires.

@@ -25,6 +25,7 @@ type PagedString struct {
 	pages    []page
 	size     int
 	baseBorn uint32
+	added    int // the number of pages beyond base that take memory
 }
 
 type page struct {
@@ -68,6 +69,8 @@ func (p *PagedString) Splice(m *Memory, offset int, v []byte) {
 		n, born := min(len(v), pageSize-at), p.baseBorn
 		if p.pages[i].bytes != nil {
 			born = p.pages[i].born
+		} else if i*pageSize >= len(p.base) {
+			p.added++
 		}
 		if old := p.stored(i); at+n > len(old) || !m.Private(born) {
 			p.pages[i] = page{new([pageSize]byte), m.Epoch}
@@ -101,6 +104,9 @@ func (p *PagedString) Len() int { return 0 }
 
 // Bytes returns the length of the string.
 func (p *PagedString) Bytes() int64 { return int64(p.size) }
+
+// Unallocated implements Sparse.
+func (p *PagedString) Unallocated() int64 { return int64(max(0, p.size-len(p.base)-p.added*pageSize)) }
 
 // CellBytes returns 0: the string uses no cells.
 func (p *PagedString) CellBytes() int64 { return 0 }

@@ -18,6 +18,8 @@ type memory struct {
 	used   atomic.Int64       // bytes
 	room   atomic.Int64       // bytes
 	untidy atomic.Bool        // there is work for Tidy
+
+	unallocated atomic.Int64 // bytes
 }
 
 // roomIn returns how many more bytes of cells an arena of the given capacity can safely take. The cells may fill 7/8 of the
@@ -43,13 +45,16 @@ func (m *Machine) SetCapacity(bytes int64) { m.capacity = bytes }
 func (m *Machine) measure() {
 	untidy := false
 	room := m.capacity
+	var unallocated int64
 	for _, db := range m.state.Databases {
 		untidy = untidy || db.Unfreed() > 0 || db.Fragmented()
 		room = min(room, roomIn(db, m.capacity))
+		unallocated += db.Unallocated()
 	}
 	m.state.MeasureMemory(&m.memory.use)
 	m.memory.room.Store(room)
 	m.memory.used.Store(m.memory.use.Used())
+	m.memory.unallocated.Store(unallocated)
 	m.memory.untidy.Store(untidy)
 }
 
@@ -60,6 +65,9 @@ func (m *Machine) Room() int64 { return m.memory.room.Load() }
 // Used returns how many bytes the data took after the last entry. Deleted data does not count, even if its memory has not been
 // freed yet. It takes no lock.
 func (m *Machine) Used() int64 { return m.memory.used.Load() }
+
+// Unallocated returns the part of Used that takes no memory on this node yet; see value.Sparse. It takes no lock.
+func (m *Machine) Unallocated() int64 { return m.memory.unallocated.Load() }
 
 // Tidy frees at least the given number of cells of deleted values, if there are that many, and defragments memory. It reports
 // whether there is more to free. Apply does the same with each entry, so Tidy is needed only while no entries arrive.

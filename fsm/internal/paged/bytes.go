@@ -22,6 +22,8 @@ type Bytes struct {
 	size  uint64
 	pages []bytePage // nil while all bytes are zero
 	born  uint32     // the epoch in which the list of pages was made
+
+	allocated uint64 // the size of the pages that are not nil
 }
 
 type bytePage struct {
@@ -34,6 +36,9 @@ func NewBytes(size uint64) Bytes { return Bytes{size: size} }
 
 // Len returns the number of bytes.
 func (b *Bytes) Len() uint64 { return b.size }
+
+// Unallocated returns the size of the pages that take no memory yet; see value.Sparse.
+func (b *Bytes) Unallocated() int64 { return int64(b.size - b.allocated) }
 
 // Page returns the page with the given number, or nil if it was never written. The last page may be shorter than PageSize. The caller
 // must not change it. Nodes may differ in which pages were written, so replies and counted work must not depend on that.
@@ -57,6 +62,7 @@ func (b *Bytes) WritablePage(m *value.Memory, number uint64) []byte {
 	if old := p.bytes; old == nil || !m.Private(p.born) {
 		*p = bytePage{make([]byte, min(PageSize, b.size-number*PageSize)), m.Epoch}
 		copy(p.bytes, old)
+		b.allocated += uint64(len(p.bytes) - len(old))
 	}
 	return p.bytes
 }

@@ -16,6 +16,7 @@ const pageLen = 128
 type Array[T any] struct {
 	pages           []page[T]
 	length          int
+	allocated       int // elements
 	generation      uint64
 	pagesGeneration uint64 // the generation in which pages was allocated
 }
@@ -27,6 +28,9 @@ type page[T any] struct {
 
 // Len returns the highest position that was ever set, plus one.
 func (a *Array[T]) Len() int { return a.length }
+
+// Allocated returns for how many elements the array has taken memory.
+func (a *Array[T]) Allocated() int { return a.allocated }
 
 // Get returns the element at position i, which may be beyond Len.
 func (a *Array[T]) Get(i uint32) (element T) {
@@ -50,6 +54,7 @@ func (a *Array[T]) Set(i uint32, element T) {
 	switch {
 	case p.elements == nil:
 		*p = page[T]{new([pageLen]T), a.generation}
+		a.allocated += pageLen
 	case p.createdIn != a.generation:
 		*p = page[T]{new(*p.elements), a.generation}
 	}

@@ -18,6 +18,15 @@ func (s *Set) UsedMemory() int64 {
 	return s.usedWithoutClients() + s.node.Stats.ClientMemory.Load()
 }
 
+// UnallocatedMemory returns the part of UsedMemory that the data does not take yet, but may take at any time.
+func (s *Set) UnallocatedMemory() int64 {
+	bytes := s.node.Machine.Unallocated()
+	for _, g := range s.dataCopies() {
+		bytes += g.Machine.Unallocated()
+	}
+	return bytes
+}
+
 func (s *Set) usedWithoutClients() int64 {
 	used := s.node.Stats.MemoryAtStart + s.node.Machine.Used()
 	for _, g := range s.dataCopies() {

@@ -7,9 +7,10 @@
 //  1. The memory that is used outside Go's runtime, for example by other processes, is read from the cgroup once a second.
 //  2. The live objects are those that the last collection found, plus the change in the counted memory (Config.Counted) since then. So a
 //     write or a delete counts immediately.
-//  3. The room is how much the needed memory may grow before it reaches a percentage of the limit. While there is no room, garbage is
+//  3. Counted memory that is not allocated yet, such as the pages of an empty filter, is needed too. A write or a restart may take it.
+//  4. The room is how much the needed memory may grow before it reaches a percentage of the limit. While there is no room, garbage is
 //     collected about once a second, so that the estimate in step 2 stays accurate.
-//  4. Go's soft memory limit is halfway between that percentage and the limit, so that garbage does not fill the rest.
+//  5. Go's soft memory limit is halfway between that percentage and the limit, so that garbage does not fill the rest.
 package procmem
 
 import (
@@ -39,6 +40,8 @@ type Config struct {
 	Cgroup func() cgroup.Memory
 	// Counted returns the memory that maxmemory limits, in bytes. It must be cheap.
 	Counted func() int64
+	// Unallocated returns the part of Counted that the process has not allocated yet. It must be cheap.
+	Unallocated func() int64
 	// Shared says that the process belongs to another program. The Monitor then only reads the cgroup: it leaves the garbage collector
 	// alone, and the room is Unlimited.
 	Shared bool
@@ -65,11 +68,17 @@ type Monitor struct {
 // A measurement is the state of the process at one time. Sizes are in bytes.
 type measurement struct {
 	heap
-	at          time.Time
-	counted     int64
-	countedThen int64 // the value of counted at the last collection
-	needed      int64 // the part of the needed memory that Go's runtime holds
+	at            time.Time
+	counted       int64
+	unallocated   int64 // the part of counted that is not in the heap yet
+	allocatedThen int64 // the other part, at the last collection
+	inUse         int64 // the part of the needed memory that Go's runtime holds
 }
+
+func (m *measurement) allocated() int64 { return m.counted - m.unallocated }
+
+// needed returns the needed memory of this process.
+func (m *measurement) needed() int64 { return m.inUse + m.unallocated }
 
 // New returns a Monitor. The room is Unlimited until SetPercent is called.
 func New(c Config) *Monitor { return newMonitor(c, goCollector{}) }
@@ -111,7 +120,7 @@ func (m *Monitor) Check() (release bool) {
 	defer m.mu.Unlock()
 	room := m.measure()
 	m.setSoftLimit()
-	return m.schedule.due(m.last.at, m.last.held, m.last.counted, room < 0)
+	return m.schedule.due(m.last.at, m.last.held, m.last.allocated(), room < 0)
 }
 
 // Release collects the garbage, and returns all free memory to the system. That may take seconds, but other goroutines keep running.
@@ -121,7 +130,7 @@ func (m *Monitor) Release() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.measure()
-	m.schedule.released(began, m.last.at, m.last.held-m.last.counted)
+	m.schedule.released(began, m.last.at, m.last.held-m.last.allocated())
 }
 
 // Room returns how many bytes the needed memory may grow by. It may be negative.
@@ -161,7 +170,7 @@ func (m *Monitor) Reserve(bytes, allocated int64) bool {
 	defer m.mu.Unlock()
 	if m.limit != 0 && m.percent != 0 {
 		m.measure()
-		if m.outside+m.last.needed+m.reserved+bytes-allocated > m.limit {
+		if m.outside+m.last.needed()+m.reserved+bytes-allocated > m.limit {
 			return false
 		}
 	}
@@ -184,7 +193,7 @@ func (m *Monitor) Usage() (limit, needed int64) {
 		return 0, 0
 	}
 	m.measure()
-	return m.limit, m.outside + m.last.needed
+	return m.limit, m.outside + m.last.needed()
 }
 
 // readCgroup reads the cgroup if that is due. The kernel may be slow, so m.mu is not locked meanwhile.
@@ -210,32 +219,33 @@ func (m *Monitor) readCgroup() {
 
 // measure updates last and ceiling, and returns the room. The caller holds m.mu.
 func (m *Monitor) measure() (room int64) {
-	current := measurement{heap: m.gc.read(), at: time.Now(), counted: m.c.Counted(), countedThen: m.last.countedThen}
+	current := measurement{heap: m.gc.read(), at: time.Now(), counted: m.c.Counted(), unallocated: m.c.Unallocated(),
+		allocatedThen: m.last.allocatedThen}
 	if current.cycles != m.last.cycles {
-		// The collection happened between the two measurements. Assume the smaller of their counted sizes, because that gives the larger,
+		// The collection happened between the two measurements. Assume the smaller of their allocated sizes, because that gives the larger,
 		// safer estimate of the live objects.
-		current.countedThen = min(m.last.counted, current.counted)
+		current.allocatedThen = min(m.last.allocated(), current.allocated())
 		m.schedule.collected = current.at
 	}
-	live := max(0, min(current.objects, current.live+current.counted-current.countedThen))
-	current.needed = current.held - current.free - current.objects + live
+	live := max(0, min(current.objects, current.live+current.allocated()-current.allocatedThen))
+	current.inUse = current.held - current.free - current.objects + live
 	m.last = current
 	if m.limit == 0 || m.percent == 0 {
 		m.ceiling.Store(Unlimited)
 		return Unlimited
 	}
-	room = m.limit/100*m.percent - m.outside - current.needed
+	room = m.limit/100*m.percent - m.outside - current.needed()
 	m.ceiling.Store(current.counted + room)
 	return room
 }
 
-// setSoftLimit sets Go's soft memory limit from the last measurement. It stays above the needed memory, or Go would collect continuously.
+// setSoftLimit sets Go's soft memory limit from the last measurement. It stays above the memory in use, or Go would collect continuously.
 // The caller holds m.mu.
 func (m *Monitor) setSoftLimit() {
 	soft, step := m.givenSoftLimit, int64(0)
 	if m.limit != 0 && m.percent != 0 {
 		step = m.limit / softLimitSteps
-		soft = min(soft, max(m.limit/200*(100+m.percent)-m.outside, m.last.needed+5*step))
+		soft = min(soft, max(m.limit/200*(100+m.percent)-m.outside, m.last.inUse+5*step))
 	}
 	if max(soft-m.softLimit, m.softLimit-soft) > step {
 		m.softLimit = soft

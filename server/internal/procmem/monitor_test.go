@@ -16,6 +16,7 @@ type process struct {
 	*Monitor
 	cgroupLimit, others      int64
 	data, uncounted, garbage int64
+	unallocated              int64
 	marked, cycles, releases int64
 	soft                     int64 // in bytes
 }
@@ -38,9 +39,14 @@ func (p *process) setSoftLimit(bytes int64) int64 {
 }
 
 func (p *process) start(shared bool) *process {
-	p.Monitor = newMonitor(Config{Shared: shared, Counted: func() int64 { return p.data * mb }, Cgroup: func() cgroup.Memory {
-		return cgroup.Memory{Limit: p.cgroupLimit * mb, Used: p.others*mb + p.read().held}
-	}}, p)
+	p.Monitor = newMonitor(Config{
+		Shared:      shared,
+		Counted:     func() int64 { return (p.data + p.unallocated) * mb },
+		Unallocated: func() int64 { return p.unallocated * mb },
+		Cgroup: func() cgroup.Memory {
+			return cgroup.Memory{Limit: p.cgroupLimit * mb, Used: p.others*mb + p.read().held}
+		},
+	}, p)
 	p.SetPercent(90)
 	return p
 }
@@ -67,6 +73,11 @@ func TestRoom(t *testing.T) {
 			{"garbage", func() { p.data, p.garbage = 799, 40 }, 1, 850},
 			{"a write", func() { p.data += 2 }, -1, 850},
 			{"a delete", func() { p.data, p.garbage = 700, 141 }, 100, 850},
+			{"an empty filter", func() { p.unallocated = 60 }, 40, 850},
+			{"a collection", func() { p.collect(); p.run(1) }, 40, 850},
+			{"filling it", func() { p.data, p.unallocated = 750, 10 }, 40, 850},
+			{"another one", func() { p.unallocated = 60; p.run(3) }, -10, 850},
+			{"deleting both", func() { p.data, p.unallocated, p.garbage = 700, 0, 50 }, 100, 850},
 			{"a large command", func() { p.uncounted = 105; p.collect(); p.run(1) }, -5, 850},
 			{"its end", func() { p.uncounted, p.garbage = 0, 105; p.run(1) }, 100, 850},
 			{"growth of another process", func() { p.others = 280; p.run(1) }, -80, 739},

@@ -173,6 +173,14 @@ func (f *filter) Len() int { return len(f.layers) }
 // Bytes returns the size that the filter has once all of its pages are written.
 func (f *filter) Bytes() int64 { return filterBytes + sum(f.layers).bytes }
 
+// Unallocated implements value.Sparse.
+func (f *filter) Unallocated() (bytes int64) {
+	for i := range f.layers {
+		bytes += f.layers[i].bitmap.Unallocated()
+	}
+	return bytes
+}
+
 // Fork implements value.Large. The bitmaps copy themselves when they change.
 func (f *filter) Fork(*value.Memory) value.Large { return f.clone() }
 

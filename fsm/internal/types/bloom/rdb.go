@@ -74,9 +74,7 @@ func loadLayer(r *snapshot.ModuleReader, m *value.Memory) layer {
 		// The range check matters, because CPUs differ in how they convert a float that is out of range.
 		l.bits = uint64(bits)
 	}
-	data := r.String()
-	l.bitmap = paged.NewBytes(uint64(len(data)))
-	l.bitmap.Write(m, 0, data)
+	l.bitmap = paged.Load(r, m, maxBytes)
 	l.items = r.Unsigned()
 	if l.bits == 0 && l.power > 0 { // early versions of RedisBloom stored either bits or power, but not both
 		l.bits = 8 * l.bitmap.Len()

@@ -33,11 +33,11 @@ func load(r *snapshot.ModuleReader, m *value.Memory) (module.Value, error) {
 		return nil, errInvalid
 	}
 	s.total = r.Unsigned()
-	counters := r.String()
-	if uint64(len(counters)) != s.counters.Len() {
+	size := s.counters.Len()
+	s.counters = paged.Load(r, m, size)
+	if s.counters.Len() != size {
 		return nil, errInvalid
 	}
-	s.counters.Write(m, 0, counters)
 	return s, nil
 }
 

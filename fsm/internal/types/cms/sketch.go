@@ -80,6 +80,9 @@ func (s *sketch) Len() int { return 1 }
 // Bytes returns the size that the sketch has once all of its pages are written.
 func (s *sketch) Bytes() int64 { return sketchBytes + int64(s.counters.Len()) }
 
+// Unallocated implements value.Sparse.
+func (s *sketch) Unallocated() int64 { return s.counters.Unallocated() }
+
 // Fork implements value.Large. The counters copy themselves when they change.
 func (s *sketch) Fork(*value.Memory) value.Large { return new(*s) }
 

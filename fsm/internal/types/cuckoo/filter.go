@@ -112,6 +112,14 @@ func (f *filter) Bytes() int64 {
 	return filterBytes + layerBytes*int64(len(f.layers)) + int64(f.last().end())
 }
 
+// Unallocated implements value.Sparse.
+func (f *filter) Unallocated() (bytes int64) {
+	for i := range f.layers {
+		bytes += f.layers[i].slots.Unallocated()
+	}
+	return bytes
+}
+
 // Fork implements value.Large. The slots copy themselves when they change.
 func (f *filter) Fork(*value.Memory) value.Large { return f.clone() }
 

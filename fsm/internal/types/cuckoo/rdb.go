@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -61,11 +62,11 @@ func load(r *snapshot.ModuleReader, m *value.Memory) (module.Value, error) {
 		if hasShape {
 			buckets = r.Unsigned()
 		}
-		slots := r.String()
-		if buckets != l.buckets || uint64(len(slots)) != l.slots.Len() {
+		size := l.slots.Len()
+		l.slots = paged.Load(r, m, size)
+		if buckets != l.buckets || l.slots.Len() != size {
 			return nil, errInvalid
 		}
-		l.slots.Write(m, 0, slots)
 	}
 	return f, nil
 }

@@ -16,7 +16,7 @@ func dumpCommands() []*command.Spec {
 	const (
 		usage = "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]"
 		cost  = "O(N) for a value of N bytes"
-		flags = command.Write | command.DenyOOM | command.Large
+		flags = command.Write | command.DenyOOM | command.Large | command.Amplifies
 	)
 	keys := command.OneKey(command.OW | command.Update)
 	return []*command.Spec{
@@ -151,6 +151,7 @@ func restoreCommand(ctx *call.Context) {
 	problem := readPayload(ctx, ctx.Args[3], func(scratch *keyspace.Database, ref keyspace.Ref) {
 		allowed = mayRestoreLinks(ctx, key, scratch, ref)
 		if allowed {
+			needRoomToRestore(ctx, key, scratch.Size(ref))
 			restore(ctx, key, scratch, ref, deadline, o)
 		}
 	})
@@ -162,6 +163,17 @@ func restoreCommand(ctx *call.Context) {
 		return
 	}
 	ctx.Out.Status("OK")
+}
+
+// needRoomToRestore stops the command unless the key may get a value of the given size, which can be far larger than a compressed payload.
+func needRoomToRestore(ctx *call.Context, key []byte, size int64) {
+	if ctx.State.Level < call.LevelDefaults || ctx.State.Foreign {
+		return
+	}
+	if old, found := ctx.DB.Find(key); found {
+		size -= ctx.DB.Size(old)
+	}
+	ctx.NeedMemory(size)
 }
 
 // restore copies the value at ref from a scratch database to key. The key expires at deadline, in ms since the epoch, or never if deadline

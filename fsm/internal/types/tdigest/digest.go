@@ -195,6 +195,9 @@ func (d *digest) Len() int { return d.centroids.len }
 // Bytes returns the size that the digest has when it is full.
 func (d *digest) Bytes() int64 { return digestBytes + centroidBytes*int64(d.capacity()) }
 
+// Unallocated implements value.Sparse.
+func (d *digest) Unallocated() int64 { return centroidBytes * int64(d.capacity()-d.Len()) }
+
 // Fork implements value.Large.
 func (d *digest) Fork(*value.Memory) value.Large { return d.with(d.centroids.fork()) }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/paged"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -67,22 +68,21 @@ func load(r *snapshot.ModuleReader, m *value.Memory) (module.Value, error) {
 	if !ok {
 		return nil, errInvalid
 	}
-	buckets := r.String()
-	if uint64(len(buckets)) != s.bucketsSize() {
+	s.buckets = paged.Load(r, m, s.bucketsSize())
+	if s.buckets.Len() != s.bucketsSize() {
 		return nil, errInvalid
 	}
-	s.buckets.Write(m, 0, buckets)
 
-	records := r.String()
-	if uint64(len(records)) != s.slotsSize() {
+	records := paged.Load(r, m, s.slotsSize())
+	if records.Len() != s.slotsSize() {
 		return nil, errInvalid
 	}
-	s.collisions = binary.LittleEndian.Uint32(records[recordPadding:])
+	s.collisions = records.Uint32(recordPadding)
 	for i := range s.top.k {
-		record := records[slotBytes*uint64(i):]
+		record := slotBytes * uint64(i)
 		s.top.set(i, slot{
-			fingerprint: binary.LittleEndian.Uint32(record[recordFingerprint:]),
-			count:       binary.LittleEndian.Uint32(record[recordCount:]),
+			fingerprint: records.Uint32(record + recordFingerprint),
+			count:       records.Uint32(record + recordCount),
 		})
 	}
 

@@ -132,6 +132,11 @@ func (s *sketch) Bytes() int64 {
 	return sketchBytes + int64(s.bucketsSize()+s.slotsSize()) + s.top.itemBytes
 }
 
+// Unallocated implements value.Sparse.
+func (s *sketch) Unallocated() int64 {
+	return s.buckets.Unallocated() + slotBytes*max(0, int64(s.k)-int64(s.top.slots.Allocated()))
+}
+
 // Fork implements value.Large. The buckets and the slots copy their pages when they change.
 func (s *sketch) Fork(*value.Memory) value.Large {
 	return &sketch{shape: s.shape, buckets: s.buckets, top: s.top.fork(), collisions: s.collisions}
