@@ -53,13 +53,24 @@ func selectValues(ctx *call.Context, buf *[1]document.Node, root document.Node, 
 	}
 	var values []document.Node
 	var memory footprint
-	compiled.Locate(root, ctx, func(_ document.Location, n document.Node) bool {
+	unsupported := compiled.Locate(root, ctx, func(_ document.Location, n document.Node) bool {
 		ctx.Spend(call.WorkCopy)
 		memory.grow(ctx, matchBytes)
 		values = append(values, n)
 		return !onlyFirst
 	})
+	if err := patternError(ctx, unsupported); err != nil {
+		return nil, err
+	}
 	return values, nil
+}
+
+// patternError returns the error for a result of jsonpath.Path.Locate. The matches are incomplete if there is one.
+func patternError(ctx *call.Context, unsupported string) error {
+	if unsupported == "" || ctx.State.Level < call.LevelDefaults {
+		return nil
+	}
+	return document.Error("ERR " + unsupported)
 }
 
 // A match is a value that a write has selected.
@@ -85,12 +96,15 @@ func locate(ctx *call.Context, root document.Node, path []byte) (_ []match, targ
 	}
 	var matches []match
 	var memory footprint
-	compiled.Locate(root, ctx, func(at document.Location, n document.Node) bool {
+	unsupported := compiled.Locate(root, ctx, func(at document.Location, n document.Node) bool {
 		ctx.Spend(call.WorkStore + call.WorkVisit*int64(len(at)))
 		memory.grow(ctx, matchBytes+stepBytes*len(at))
 		matches = append(matches, match{slices.Clone(at), n, len(matches)})
 		return true
 	})
+	if err := patternError(ctx, unsupported); err != nil {
+		return nil, nil, err
+	}
 	target, _ = compiled.Location()
 	return matches, target, nil
 }

@@ -1,9 +1,9 @@
 package jsonpath
 
 import (
+	"cmp"
 	"slices"
 
-	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 )
 
@@ -60,8 +60,10 @@ func (t *term) contains(w *walker, current document.Node, test func(document.Nod
 	}
 	inner := walker{root: current, meter: w.meter, visit: func(_ document.Location, n document.Node) bool { return !test(n) }}
 	inner.shortcuts = w.shortcuts
-	inner.room = w.room / 2                 // so that nested walkers keep a bounded number of values in total
-	return !inner.walk(current, t.segments) // the walk stops early if a value passes the test
+	inner.room = w.room / 2                   // so that nested walkers keep a bounded number of values in total
+	found := !inner.walk(current, t.segments) // the walk stops early if a value passes the test
+	w.unsupported = cmp.Or(w.unsupported, inner.unsupported)
+	return found
 }
 
 // An operator is a comparison operator, as it is written.
@@ -86,11 +88,12 @@ func (c *comparison) holds(w *walker, current document.Node) bool {
 // findsPair reports whether relates is true for some pair of values.
 func (c *comparison) findsPair(w *walker, current document.Node) bool {
 	return c.left.contains(w, current, func(a document.Node) bool {
-		return c.right.contains(w, current, func(b document.Node) bool { return c.relates(a, b, w.meter) })
+		return c.right.contains(w, current, func(b document.Node) bool { return c.relates(w, a, b) })
 	})
 }
 
-func (c *comparison) relates(a, b document.Node, m module.Meter) bool {
+func (c *comparison) relates(w *walker, a, b document.Node) bool {
+	m := w.meter
 	switch c.operator {
 	case "==", "!=":
 		return document.Equal(a, b, m)
@@ -100,7 +103,9 @@ func (c *comparison) relates(a, b document.Node, m module.Meter) bool {
 		}
 		p := c.pattern
 		if c.right.origin != fromConstant {
-			p, _ = compile(b.Text(), m) // an invalid pattern in a document is not an error; it matches nothing
+			var unsupported string
+			p, unsupported = compile(b.Text(), m) // an invalid pattern is not an error; it matches nothing
+			w.unsupported = cmp.Or(w.unsupported, unsupported)
 		}
 		return p != nil && p.matches(a.Text(), m)
 	}

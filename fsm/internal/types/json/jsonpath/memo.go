@@ -75,9 +75,9 @@ func (c *comparison) searchPair(w *walker, current document.Node, m *memo) bool 
 	return walked.contains(w, current, func(a document.Node) bool {
 		relates := func(b document.Node) bool {
 			if swapped {
-				return c.relates(b, a, w.meter)
+				return c.relates(w, b, a)
 			}
-			return c.relates(a, b, w.meter)
+			return c.relates(w, a, b)
 		}
 		if m.walks == walksBeforeKeeping {
 			m.values = w.keep(searched, current)

@@ -148,7 +148,11 @@ func (p *Path) Select(root document.Node, m module.Meter, visit func(document.No
 
 // Locate is like Select, but also passes the location of each value, and stops when visit returns false. A location has no negative
 // index. It is valid only until visit returns.
-func (p *Path) Locate(root document.Node, m module.Meter, visit func(document.Location, document.Node) bool) {
+//
+// If a filter takes a regular expression from the document that is not supported, the expression matches nothing, and Locate returns the
+// reason. Otherwise it returns an empty string.
+func (p *Path) Locate(root document.Node, m module.Meter, visit func(document.Location, document.Node) bool) (unsupported string) {
 	w := walker{root: root, meter: m, visit: visit, shortcuts: p.shortcuts, room: maxKept}
 	w.walk(root, p.segments)
+	return w.unsupported
 }

@@ -13,6 +13,8 @@ type walker struct {
 	visit func(document.Location, document.Node) bool
 	at    document.Location
 
+	unsupported string // why a regular expression from the document could not be used, if that has happened
+
 	shortcuts bool                // see memo.go
 	memos     map[condition]*memo // valid for this root
 	room      int                 // how many more values the memos may keep
