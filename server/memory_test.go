@@ -87,7 +87,7 @@ func testCgroupLimit(t *testing.T, attach func(testing.TB, *node)) {
 // sets the soft memory limit of the process.
 func TestEmptyValuesNeedMemory(t *testing.T) {
 	const size = 400 << 20
-	root := fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/\n")}, "cg/memory.max": {Data: fmt.Append(nil, int64(1000<<30))},
+	root := fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/\n")}, "cg/memory.max": {Data: fmt.Append(nil, int64(40<<30))},
 		"proc/self/mountinfo": {Data: []byte("30 22 0:26 / /cg rw - cgroup2 cgroup2 rw\n")}}
 	simulate(t, func(t testing.TB) {
 		n := startWith(t, Options{Config: config.New(), systemRoot: root}, fsm.NewestLevel)
