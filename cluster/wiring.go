@@ -379,6 +379,7 @@ func (g *group) wireReads() {
 		Members:         g.members,
 		Peers:           g.peers,
 		Progress:        g.progress,
+		LeaderTime:      g.leaderTime,
 		Proposer:        g.proposer,
 		Lease:           g.lease,
 		Committed:       g.committed,

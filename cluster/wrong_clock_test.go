@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -162,6 +163,27 @@ func TestRestartedFollowerKnowsTheTime(t *testing.T) {
 		redistest.Eventually(t, "the time of the leader", func() bool {
 			return time.Since(time.UnixMilli(f.machine.Clock()+f.ClockLag(0))).Abs() < noticeableDrift
 		})
+	})
+}
+
+// TestReadLearnsTheTime: a linearizable read does not depend on the leader's regular report of the time.
+func TestReadLearnsTheTime(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		f := c.followers()[0]
+		c.put("a=1")
+		for _, strict := range []bool{false, true} {
+			time.Sleep(20 * noticeableDrift)
+			g := f.groups()[0]
+			g.leaderTime.Replace(nil) // as after a restart, with the last entry applied just now
+			g.applier.LastClock.Store(&proposal.Reading{Timestamp: f.machine.Clock(), At: time.Now()})
+			if err := f.WaitLinearizable(context.Background(), 0, strict); err != nil {
+				t.Fatal(err)
+			}
+			if off := time.Since(time.UnixMilli(f.machine.Clock() + f.ClockLag(0))); off.Abs() > noticeableDrift {
+				t.Errorf("strict=%v: the follower's time is %v behind", strict, off)
+			}
+		}
 	})
 }
 

@@ -93,6 +93,9 @@ func DecodeNotLeader(b []byte) error {
 // ReadStrict is the body of CallReadIndex for a strict read. For other reads the body is empty.
 var ReadStrict = []byte{1}
 
+// ReadWithTime is like an empty body of CallReadIndex, but also asks for the time in the log. Earlier versions answer without it.
+var ReadWithTime = []byte{2}
+
 // LearnCommit removes the transport.Commit from the end of the leader's answer, and passes it to the transport. That lets this node apply
 // the committed entries without waiting for the leader's next message. LearnCommit does not block.
 func LearnCommit(t *transport.Transport, id, addr string, answer []byte) ([]byte, error) {

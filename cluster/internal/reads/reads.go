@@ -62,6 +62,7 @@ type Config struct {
 	Members         *roster.Members
 	Peers           *roster.Peers
 	Progress        *raftstate.Progress
+	LeaderTime      *raftstate.LeaderTime
 	Proposer        *proposal.Proposer
 	Lease           *lease.Holder
 	Committed       *committed.Storage
@@ -91,8 +92,8 @@ const freshnessKept = 16
 func New(c Config) *Reads {
 	r := &Reads{Config: c, unanswered: map[raft.ServerID]int{}}
 	r.voterQueries = r.newCoalescer(r.confirmWithVoters)
-	r.leaderQueries = r.newCoalescer(func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, nil) })
-	r.strictQueries = r.newCoalescer(func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, protocol.ReadStrict) })
+	r.leaderQueries = r.newCoalescer(func(ctx context.Context) (uint64, error) { return r.queryWithTime(ctx, nil) })
+	r.strictQueries = r.newCoalescer(func(ctx context.Context) (uint64, error) { return r.queryWithTime(ctx, protocol.ReadStrict) })
 	return r
 }
 
@@ -280,6 +281,18 @@ func (r *Reads) setUnanswered(id raft.ServerID, questions int) {
 // leaderCheckDelay is how long queryLeader waits for the leader before it starts to watch for a new leader.
 const leaderCheckDelay = 10 * time.Millisecond
 
+// queryWithTime is queryLeader, but a node that has just started first asks for the time in the log. Otherwise its reads would compute TTLs
+// from the old entries that it has applied.
+func (r *Reads) queryWithTime(ctx context.Context, body []byte) (uint64, error) {
+	if r.LeaderTime.Last() == nil {
+		index, err := r.queryLeader(ctx, protocol.ReadWithTime)
+		if err != nil || body == nil {
+			return index, err
+		}
+	}
+	return r.queryLeader(ctx, body)
+}
+
 // queryLeader asks the leader for the read index. It stops waiting for the answer once this node learns of a different leader.
 func (r *Reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
 	addr, id := r.State.Leader()
@@ -297,9 +310,11 @@ func (r *Reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", &protocol.NotLeaderError{ID: id, Addr: addr}, err)
 	}
-	if len(b) != 9 || b[0] != protocol.ReplyOK {
+	const size, sizeWithTime = 1 + 8, 1 + 8 + 8
+	if (len(b) != size && len(b) != sizeWithTime) || b[0] != protocol.ReplyOK {
 		return 0, protocol.DecodeNotLeader(b)
 	}
+	r.LeaderTime.Hear(b[size:])
 	return binary.BigEndian.Uint64(b[1:]), nil
 }
 
@@ -325,7 +340,11 @@ func (r *Reads) HandleReadIndex(ctx context.Context, body []byte) []byte {
 	if err != nil {
 		return r.State.NotLeaderReply()
 	}
-	return binary.BigEndian.AppendUint64([]byte{protocol.ReplyOK}, index)
+	answer := binary.BigEndian.AppendUint64([]byte{protocol.ReplyOK}, index)
+	if l := r.State.Leadership(); l != nil && l.Term() != 0 && bytes.Equal(body, protocol.ReadWithTime) {
+		answer = binary.BigEndian.AppendUint64(answer, uint64(l.Now()))
+	}
+	return answer
 }
 
 // Fresh waits until this node's state is no more than d out of date.
