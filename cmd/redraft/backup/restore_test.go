@@ -37,7 +37,7 @@ type counter struct {
 
 func (c *counter) Clock() int64 { return int64(c.index) * 1000 }
 
-func (c *counter) Apply(index, _ uint64, _ int64, _ uint64, _ [][]byte, _ []any) int {
+func (c *counter) ApplyAt(index, _ uint64, _ int64, _ []int64, _ uint64, _ [][]byte, _ []any) int {
 	c.index++
 	if index != c.index {
 		panic("out of order")
