@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/components/crossgroup"
 	"github.com/redraftdb/redraft/fsm/internal/components/waiting"
+	"github.com/redraftdb/redraft/fsm/internal/consumers"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
@@ -97,3 +99,31 @@ func (m *Machine) Unfollow(t *Tail) (answered bool) { return waiting.Of(m.core()
 
 // RefuseTails refuses all Tails, as if their slots had moved away. It is for a node that stops using the machine.
 func (m *Machine) RefuseTails() { waiting.Of(m.core()).RefuseTails() }
+
+type (
+	// A Consumer is a blocking command that may take something from a key.
+	Consumer = consumers.Consumer
+	// An ItemScan finds out what the items of a proposal mean for blocking commands.
+	ItemScan = consumers.Scan
+)
+
+// MayBringConsumers reports whether Machine.ScanConsumers might find anything in an item. It is much cheaper.
+func MayBringConsumers(item []byte) bool { return consumers.IsNotable(item) }
+
+// ScanConsumers records in s which consumers an item brings. It takes no lock.
+func (m *Machine) ScanConsumers(s *ItemScan, item []byte) { s.AddConsumers(m.core(), item) }
+
+// ScanFedKeys records in s to which keys an item may add something. It takes no lock.
+func (m *Machine) ScanFedKeys(s *ItemScan, item []byte) { s.AddFedKeys(m.core(), item) }
+
+// Consumers returns the consumers in the state that may be served. It includes those of the given processes even if they are away.
+func (m *Machine) Consumers(returning []logitem.Process) []Consumer {
+	return consumers.List(m.core(), returning)
+}
+
+// Dismissals returns the items after which no consumer in the state takes anything for a client of a process. The result is empty if that is
+// so already. A pending pop may begin to wait meanwhile, so the caller must ask again after it has proposed the items.
+func (m *Machine) Dismissals(p logitem.Process) [][]byte { return consumers.Dismissals(m.core(), p) }
+
+// PopCancelled is the error with which a pop across groups is answered if it was cancelled. It has had no effect, and may be retried.
+const PopCancelled = crossgroup.Cancelled

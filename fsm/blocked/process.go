@@ -131,3 +131,6 @@ func (l *Commands) nextGone() int64 {
 	}
 	return at
 }
+
+// IsAway reports whether the process of a waiting command is away.
+func (c *Command) IsAway() bool { return c.process.away }

@@ -22,6 +22,8 @@ func TestItemBytes(t *testing.T) {
 		{"partial", Header{Partial: true}.Append(nil, get), "\x80\x80\x80\x80\x40\x02\x03get\x01k"},
 		{"with a ticket", AppendTicketed(nil, Append(nil, 0, get), Ticket{Number: 0x0201, Since: 100, RESP3: true}),
 			"\x80\x80\x80\x80\x80\x10\x01\x02\x00\x00\x00\x00\x00\x00\xc9\x01\x02\x03get\x01k"},
+		{"with a ticket's issuer", Header{Ticket: Ticket{Number: 0x0201, Since: 100, Issuer: Process{"n1", 7}}}.Append(nil, get),
+			"\x80\x80\x80\x80\x80\x10\x00\x00\x00\x00\x00\x00\x00\x00\x02n1\x07\x01\x02\x00\x00\x00\x00\x00\x00\xc8\x01\x02\x03get\x01k"},
 		{"in a high database", Append(nil, 1<<14, get), "\x80\x80\x01\x02\x03get\x01k"},
 	} {
 		if string(c.item) != c.want {

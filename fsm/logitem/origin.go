@@ -14,6 +14,15 @@ type Origin struct {
 	Request     uint64 // which of the client's blocking commands; 0 for the client itself
 }
 
+// A Process is one run of a node. The zero value is no process.
+type Process struct {
+	Node        string
+	Incarnation uint64
+}
+
+// Process returns the process to which the client is connected.
+func (o *Origin) Process() Process { return Process{o.Node, o.Incarnation} }
+
 // Append appends the encoding of o to dst: the node as a byte string, then the numbers.
 func (o *Origin) Append(dst []byte) []byte {
 	dst = wire.AppendBytes(dst, o.Node)

@@ -79,6 +79,11 @@ func (n *Node) Origin(session, request uint64) logitem.Origin {
 	return logitem.Origin{Node: n.ID, Incarnation: n.Incarnation, Session: session, Request: request}
 }
 
+// Process returns this run of the node.
+func (n *Node) Process() logitem.Process {
+	return logitem.Process{Node: n.ID, Incarnation: n.Incarnation}
+}
+
 // LocalAuthor returns author's session ID if that session belongs to this process, and 0 otherwise.
 func (n *Node) LocalAuthor(author *logitem.Origin) uint64 {
 	if author == nil || n.Cluster() == nil || author.Incarnation != n.Incarnation || author.Node != n.ID {

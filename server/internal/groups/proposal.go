@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/presence"
 	"github.com/redraftdb/redraft/server/resp"
 )
 
@@ -24,12 +25,17 @@ type Proposal struct {
 
 	submission core.Submission
 	ready      atomic.Bool
+	onReady    func() // see NewProposal
 	sinks      []any
 	encoded    []byte // the encoded Frame, if it was forwarded
 	forwarded  bool
 	rejection  *forward.Answer // why the items are not submitted; nil if they are
 	admitted   [][]byte        // the items as they go into the log
 	leftOut    Refusals        // below fsm.LevelFailover: the items that are not in the entry
+
+	copy *Copy          // the group, if this node leads it
+	pass *presence.Pass // from Start until the end of Wait; nil if the items do not concern the gate
+	held *heldProposal  // set while the items may be waiting at the gate
 }
 
 // keptBytes is the size of the largest buffer for an encoded frame that a Proposal keeps for reuse.
@@ -38,7 +44,7 @@ const keptBytes = 1 << 20
 // NewProposal returns a proposal on behalf of the node itself, which needs no ACL check. onReady, if not nil, is called on any goroutine
 // when IsReady becomes true. It must not block.
 func (s *Set) NewProposal(out *output.Buffer, onReady func()) *Proposal {
-	p := &Proposal{Frame: *s.ownFrame(0, nil), Out: out}
+	p := &Proposal{Frame: *s.ownFrame(0, nil), Out: out, onReady: onReady}
 	if onReady == nil {
 		p.submission = s.node.NewBlockingSubmission()
 	} else {
@@ -55,6 +61,7 @@ func (p *Proposal) Clear() {
 	clear(p.Frame.Items)
 	p.Frame.Items = p.Frame.Items[:0]
 	p.admitted = nil
+	p.copy = nil
 	p.Out.Reset()
 	if cap(p.encoded) > keptBytes {
 		p.encoded = nil
@@ -81,6 +88,7 @@ func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 	p.Frame.Group = g.Number
 	p.forwarded = false
 	p.rejection = nil
+	p.copy = g
 	p.admitted, p.leftOut = g.admitItems(ctx, p.Frame.Items)
 	noWriteLeft := p.leftOut != nil && !slices.ContainsFunc(p.admitted, func(item []byte) bool { return !logitem.Travels(item) })
 	usersChangedAt := g.UsersChangedAt()
@@ -117,10 +125,20 @@ func (p *Proposal) Start() {
 	p.ready.Store(p.rejection != nil)
 	if p.forwarded {
 		p.submission.Forward(p.Frame.Group, p.encoded, len(p.Frame.Items), p.sinksFor(p.Frame.Items))
-	} else if p.rejection == nil {
-		p.submission.Propose(p.Frame.Group, p.admitted, p.sinksFor(p.admitted))
+		return
 	}
+	if p.rejection != nil {
+		return
+	}
+	p.pass = p.copy.waiters.gate.Enter(p.Frame.Items)
+	if p.pass.MustWait() {
+		p.hold()
+		return
+	}
+	p.propose()
 }
+
+func (p *Proposal) propose() { p.submission.Propose(p.Frame.Group, p.admitted, p.sinksFor(p.admitted)) }
 
 // A fallbackSink receives the replies to forwarded items if this node applies them before the leader has answered.
 type fallbackSink struct{ *output.Buffer }
@@ -148,7 +166,17 @@ func (p *Proposal) WasForwarded() bool { return p.forwarded }
 
 // Wait returns the outcome, and the index that a forward.Answer would carry. Even if the outcome is forward.Applied, the caller must check
 // Out.Overflowed.
-func (p *Proposal) Wait(ctx context.Context) (_ forward.Outcome, index uint64) {
+func (p *Proposal) Wait(ctx context.Context) (outcome forward.Outcome, index uint64) {
+	p.awaitGate(ctx)
+	outcome, index = p.awaitOutcome(ctx)
+	if p.pass != nil {
+		p.pass.End(outcome != forward.Uncertain)
+		p.pass = nil
+	}
+	return outcome, index
+}
+
+func (p *Proposal) awaitOutcome(ctx context.Context) (_ forward.Outcome, index uint64) {
 	if p.rejection != nil {
 		p.Out.Decode(p.rejection.Replies)
 		return p.rejection.Outcome, p.rejection.Index

@@ -66,6 +66,7 @@ func (s *Set) NewGroup(number int, m *fsm.Machine) *Copy {
 	g.Ctx, g.cancel = context.WithCancel(s.node.Ctx)
 	g.Eviction = g.newEvictor()
 	g.Courier = g.newCourier()
+	g.waiters.gate = g.newGate()
 	g.connectMessages()
 	m.SetCommandTable(s.node.Commands.Specs)
 	s.serveScripts(g)

@@ -1,6 +1,8 @@
 package groups
 
 import (
+	"context"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -9,12 +11,16 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/presence"
 )
 
 // This file looks after the commands that wait in the replicated state of a group, when their clients or nodes are gone.
 
 // waiterState is what a Copy knows about this node's commands that wait in the replicated state.
 type waiterState struct {
+	gate       *presence.Gate // see presence.go
+	progress   progress
+	refreshing atomic.Bool // the gate's Refresh is running
 	blocked    blockedList
 	abandoned  abandonedCommands
 	returning  atomic.Bool // announceReturn is proposing an item
@@ -42,12 +48,16 @@ func (d *abandonedCommands) remove(o logitem.Origin) {
 	delete(d.origins, o)
 }
 
-// items returns the items that end the commands.
-func (d *abandonedCommands) items() [][]byte {
+// all returns the commands in no particular order.
+func (d *abandonedCommands) all() []logitem.Origin {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	items := make([][]byte, 0, len(d.origins)+1)
-	for o := range d.origins {
+	return slices.Collect(maps.Keys(d.origins))
+}
+
+// items returns the items that end the commands.
+func (d *abandonedCommands) items() (items [][]byte) {
+	for _, o := range d.all() {
 		items = append(items, fsm.Unblock(o, fsm.UnblockTimeout))
 	}
 	return items
@@ -94,6 +104,8 @@ func (g *Copy) CheckWaiters() (hasRemoteWaiters bool) {
 	if g.Machine.NeedsReturn(g.node.ID, g.node.Incarnation) {
 		g.announceReturn() // try again: the last call had no effect if an earlier call was just finishing
 	}
+	applied, _ := g.Machine.Applied()
+	g.waiters.progress.note(applied)
 	if !c.Leads(g.Number) || !g.Machine.HasLevel(fsm.LevelFailover) {
 		return false
 	}
@@ -115,8 +127,7 @@ func (g *Copy) markSilentNodes(servedNodes []string, members []core.Member) {
 			g.dropWaiting(id, 0)
 		case i >= 0 && members[i].Silent:
 			g.node.StartTask(&g.Dropping, func() {
-				g.node.Log.Warn("a node does not answer; its clients that wait for data get none until it does",
-					"node", g.node.NodeName(id))
+				g.warnAbsent(id)
 				g.TryItem(fsm.NodeAway(id))
 			})
 		}
@@ -129,8 +140,9 @@ func (g *Copy) markSilentNodes(servedNodes []string, members []core.Member) {
 func (g *Copy) announceReturn() {
 	g.node.StartTask(&g.waiters.returning, func() {
 		for g.Machine.NeedsReturn(g.node.ID, g.node.Incarnation) {
-			g.TryItems(g.node.Settings.RequestTimeout(),
-				append(g.waiters.abandoned.items(), fsm.NodeReturned(g.node.ID, g.node.Incarnation))...)
+			ctx, cancel := context.WithTimeout(g.node.Grace, g.node.Settings.RequestTimeout())
+			g.submit(ctx, append(g.waiters.abandoned.items(), fsm.NodeReturned(g.node.ID, g.node.Incarnation))) // through the leader's gate
+			cancel()
 			select {
 			case <-g.Ctx.Done():
 				return
@@ -151,6 +163,9 @@ func (g *Copy) DropOrphanedWaiters() {
 		return
 	}
 	g.dropWaiting(g.node.ID, g.node.Incarnation)
+	if g.waiters.gate.IsInUse() {
+		g.node.StartTask(&g.waiters.refreshing, g.waiters.gate.Refresh)
+	}
 	g.waiters.leaderless++
 	if c.Status(g.Number).LeaderID != "" {
 		g.waiters.leaderless = 0

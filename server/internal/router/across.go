@@ -136,6 +136,9 @@ func (x *crossing) loggedParts() []*part {
 		if own.Pops || !c.router.groups.RunsLocally(p.Group) {
 			own.Ticket = c.newTicket(p.Group, 1)
 		}
+		if own.Pops {
+			own.Ticket.Issuer = c.issuer()
+		}
 		if call.token != nil && p.Group == x.plan.Home {
 			own.Once.Layout = x.plan.Layout()
 		}

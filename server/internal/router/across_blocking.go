@@ -44,6 +44,10 @@ func (f fanOut) block(out *output.Buffer) {
 		x := c.newCrossing(call)
 		since := w.committedIndexes(x)
 		x.run(out)
+		if output.ErrorText(out.Buf) == fsm.PopCancelled { // a leader was not sure that this node is running
+			out.Reset()
+			continue
+		}
 		foundNothing = call.state != answered && output.IsNull(out.Buf)
 		if call.has(writes) && call.Failure.IsUncertain() {
 			c.conn.HangUp() // as in blockingWrite
@@ -157,9 +161,9 @@ func (w *crossWait) resolveLatestIDs(out *output.Buffer) (ok bool) {
 	return true
 }
 
-// pops reports whether the crossing takes an element that only its reply has.
+// pops reports whether the crossing is an attempt of a blocking command that takes something from a key.
 func (x *crossing) pops() bool {
-	return x.call.kind == taskKind && x.call.has(writes) && !readsStreams(x.call)
+	return x.call.kind == taskKind && x.call.has(writes) && x.call.timeoutIndex() != 0
 }
 
 // recoverPops asks the groups for the replies that have not arrived, and puts them into results. It waits as long as the parts are pending

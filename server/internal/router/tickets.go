@@ -27,6 +27,14 @@ func (c *Client) newTicket(group, count int) logitem.Ticket {
 	return logitem.Ticket{Number: last - uint64(count) + 1, Since: c.router.groups.Committed(group), RESP3: c.Out.RESP3()}
 }
 
+// issuer returns the logitem.Ticket.Issuer for a blocking command.
+func (c *Client) issuer() logitem.Process {
+	if !c.node.Machine.HasLevel(fsm.LevelDefaults) {
+		return logitem.Process{}
+	}
+	return c.node.Process()
+}
+
 // issueTickets must be called before each attempt to relay calls to a group. It gives tickets to all of them, or to none. It returns the
 // first ticket, or the zero Ticket if the calls get none. A transaction's part has its ticket in its head instead.
 func (c *Client) issueTickets(group int, calls []*Call) (first logitem.Ticket) {
@@ -38,6 +46,9 @@ func (c *Client) issueTickets(group int, calls []*Call) (first logitem.Ticket) {
 		return first
 	}
 	first = c.newTicket(group, len(calls))
+	if calls[0].isBlocking() { // it has a request to itself
+		first.Issuer = c.issuer()
+	}
 	for i, call := range calls {
 		call.ticket = first
 		call.ticket.Number += uint64(i)

@@ -14,6 +14,8 @@ const (
 	Drop = "drop-unasked"
 	// RepeatUncertain: the router retries a write whose outcome is unknown.
 	RepeatUncertain = "repeat-uncertain"
+	// AssumePresent: a leader lets an element go to the blocked clients of a node that has not answered its question.
+	AssumePresent = "assume-present"
 	// ZoneBlind: the planner does not learn the zones of the nodes.
 	ZoneBlind = "zone-blind"
 	// LeaveTogether: a node that waits until it is safe to stop ignores that another node is leaving.

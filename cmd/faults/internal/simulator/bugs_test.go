@@ -46,6 +46,7 @@ var seededBugs = []struct {
 	{"ignored-predecessors", []string{"lag"}},
 	{"early-check", []string{"appends", "bank"}},
 	{"unkept-replies", []string{"appends", "bank"}},
+	{"assume-present", []string{"queue", "kill"}},
 	{"leave-together", []string{"terminate"}},
 }
 

@@ -26,7 +26,7 @@ func machineImports() map[string][]string {
 		"fsm/internal/componenttest":          componentImports("fsm", componentsDir, componentsDir+"/scripting", "fsm/internal/machinetest"),
 		"fsm/internal/componenttest/counters": componentImports(),
 	}
-	for _, name := range []string{"admission", "export", "inspect", "load"} {
+	for _, name := range []string{"admission", "consumers", "export", "inspect", "load"} {
 		all["fsm/internal/"+name] = componentImports(componentsDir+"/*", "fsm/internal/types/search")
 	}
 	return all

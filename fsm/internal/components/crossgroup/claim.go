@@ -37,7 +37,7 @@ func (r *runner) sendClaim(s *Step) {
 	switch {
 	case p.cancelled:
 		position = 0
-		caught.Caught = errCancelled
+		caught.Caught = Cancelled
 	case key >= 0 || caught.Caught != "":
 		position = 1 + int64(s.Keys[max(0, key)])
 	}

@@ -71,6 +71,7 @@ func Of(m *machine.Machine) *CrossGroup { return machine.Find[*CrossGroup](m) }
 // Hooks implements machine.Instance.
 func (c *CrossGroup) Hooks() machine.Hooks {
 	return machine.Hooks{
+		NewTerm:    c.cancelPops,
 		Due:        c.due,
 		Expire:     func() { c.section().queue.Expire(c.machine.State().Clock) },
 		AfterItems: c.advance,

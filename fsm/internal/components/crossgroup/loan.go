@@ -90,7 +90,7 @@ func (r *runner) makeLoan(s *Step) loan {
 	spec, args, h := commandIn(r.machine, r.part.commands[r.part.next])
 	l := loan{shortage: r.part.shortage}
 	if r.part.cancelled {
-		l.problem = errCancelled
+		l.problem = Cancelled
 	}
 	left := int64(MaxCopyBytes)
 	r.inspect(func(ctx *machine.Context) {

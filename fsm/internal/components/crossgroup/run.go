@@ -254,7 +254,7 @@ func (r *runner) complete(out reply.Sink) {
 	case p.stopped:
 		machine.RefuseSlot(out)
 	case s == nil && p.cancelled:
-		out.Error(errCancelled)
+		out.Error(Cancelled)
 	case s == nil:
 		r.apply(p.commands[p.next], out)
 	case s.Kind == Split:

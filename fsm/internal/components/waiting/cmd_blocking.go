@@ -81,6 +81,24 @@ func NodeReturned(node string, incarnation uint64) []byte {
 	return machine.Item(nameReturn, node, strconv.FormatUint(incarnation, 10))
 }
 
+// IsBlocking reports whether name is the command of the items that Blocking returns.
+func IsBlocking(name []byte) bool { return string(name) == nameBlocking }
+
+// ReadBlocking is the inverse of BlockingItem, given the arguments of a valid item.
+func ReadBlocking(args [][]byte) (o logitem.Origin, item []byte) {
+	o, _ = readOrigin(args[1])
+	return o, args[2]
+}
+
+// IsReturn reports whether name is the command of the items that NodeReturned returns.
+func IsReturn(name []byte) bool { return string(name) == nameReturn }
+
+// ReadReturn is the inverse of NodeReturned, given the arguments of its item.
+func ReadReturn(args [][]byte) logitem.Process {
+	incarnation, _ := strconv.ParseUint(string(args[2]), 10, 64)
+	return logitem.Process{Node: string(args[1]), Incarnation: incarnation}
+}
+
 func readOrigin(b []byte) (o logitem.Origin, ok bool) {
 	r := wire.NewReader(b)
 	o = logitem.ReadOrigin(&r)
@@ -112,10 +130,10 @@ func checkMayWait(m *machine.Machine, numDatabases int, item []byte) error {
 }
 
 func blockingCommand(ctx *machine.Context) {
-	origin, _ := readOrigin(ctx.Args[1])
+	origin, item := ReadBlocking(ctx.Args)
 	w := Of(ctx.Machine)
 	ctx.Machine.Entry().Author = &origin
-	ctx.ApplyInner(ctx.Args[2], uint64(ctx.Random), w.waiters.sink(origin), &origin)
+	ctx.ApplyInner(item, uint64(ctx.Random), w.waiters.sink(origin), &origin)
 	if c := ctx.State.Blocked.Of(origin); c != nil {
 		w.waiters.began(c, ctx.Now)
 	} else {
@@ -156,7 +174,7 @@ func awayCommand(ctx *machine.Context) {
 }
 
 func returnCommand(ctx *machine.Context) {
-	incarnation, _ := strconv.ParseUint(string(ctx.Args[2]), 10, 64)
-	Of(ctx.Machine).returned(string(ctx.Args[1]), incarnation)
+	p := ReadReturn(ctx.Args)
+	Of(ctx.Machine).returned(p.Node, p.Incarnation)
 	ctx.Out.Status("OK")
 }

@@ -9,7 +9,8 @@ import (
 )
 
 // A blocked command is served only while its client's node is known to be running. Otherwise it could take an element that no client would
-// receive.
+// receive. The machine only follows the log in this. It is the leader that checks the nodes, before it proposes a write that could serve
+// their commands (package consumers).
 
 // markAway marks a node as away, or all nodes if node is empty. If this node is among them, it has to announce with NodeReturned that it is
 // running.
