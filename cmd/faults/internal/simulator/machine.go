@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,6 +42,7 @@ type machine struct {
 
 	mu       sync.Mutex
 	failures error
+	deaths   []time.Time
 }
 
 // nodeSettings say how the next node of a machine starts.
@@ -105,6 +107,19 @@ func (m *machine) Kill() {
 	m.noteExit()
 	m.process.kill()
 	<-m.process.done
+}
+
+// Deaths implements testbed.Mortal.
+func (m *machine) Deaths() []time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.deaths)
+}
+
+func (m *machine) noteDeath() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.deaths = append(m.deaths, time.Now())
 }
 
 func (m *machine) Ended() bool   { return m.process == nil || m.process.ended() }

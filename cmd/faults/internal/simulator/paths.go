@@ -67,6 +67,7 @@ var loggedPaths = []struct{ name, message string }{
 	{"wrong clock noticed", "the clock of "},
 	{"group dropped", "this node has deleted its copy of a group"},
 	{"subscribers disconnected", "subscribers disconnected"},
+	{"blocked clients passed over", "a node does not answer; its clients that wait for data"},
 	{"blocked clients dropped", "blocked commands of a node's clients are dropped"},
 	{"feed damaged", "this node lacks a part of the change feed"},
 	{"gap in the archive", "this node cannot archive some entries"},

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/memnet"
@@ -25,6 +26,7 @@ type process struct {
 
 	alive  context.Context // cancelled by kill
 	cancel context.CancelFunc
+	died   sync.Once
 
 	wanted    context.Context    // the context of node.Start
 	terminate context.CancelFunc // cancels wanted, as SIGTERM does
@@ -103,6 +105,7 @@ func (p *process) kill() {
 	p.cancel()
 	p.mount.Close()
 	p.host.Close()
+	p.died.Do(p.machine.noteDeath)
 }
 
 func (p *process) ended() bool {

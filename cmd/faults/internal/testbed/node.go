@@ -47,6 +47,12 @@ type Machine interface {
 	CheckLog() error
 }
 
+// A Mortal is a Machine that knows exactly when its node has died.
+type Mortal interface {
+	// Deaths returns the times at which the node was killed or has exited, in ascending order. Any goroutine may call it.
+	Deaths() []time.Time
+}
+
 // Network connects the nodes, which it knows by their IDs. Its faults do not affect clients.
 type Network interface {
 	// Drop drops packets on the link from each of senders to each of receivers. It replaces any earlier fault on these links.

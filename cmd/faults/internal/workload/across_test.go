@@ -3,6 +3,7 @@ package workload
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/cmd/faults/history"
 )
@@ -33,7 +34,7 @@ func TestCheckPops(t *testing.T) {
 		mayLose int
 		correct bool
 	}{{"ab", 0, true}, {"abu", 0, true}, {"a", 1, true}, {"au", 0, false}, {"", 1, false}, {"aab", 1, false}, {"abr", 0, false}, {"abx", 0, false}} {
-		if err := checkPops(pushed, strings.Split(c.found, ""), c.mayLose); (err == nil) != c.correct {
+		if err := checkPops(pushed, nil, strings.Split(c.found, ""), make([]time.Time, c.mayLose)); (err == nil) != c.correct {
 			t.Errorf("%+v: the error is %v", c, err)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // Pops pushes unique elements to lists in several groups, and takes them with blocking commands that name several of the lists. No element may
-// be duplicated. Each pop whose outcome is unknown may lose one element, and nothing else may.
+// be duplicated. Each pop whose outcome is unknown may lose one element that was pushed before its node died, and nothing else may.
 type Pops struct {
 	owners  tagOwners
 	clients []*crossClient
@@ -22,8 +22,9 @@ type Pops struct {
 	mu        sync.Mutex
 	pushed    map[string]history.Outcome // by element
 	popped    []string
-	uncertain int // pops whose outcome is unknown
-	spanning  int // pops from lists in several groups that have returned an element
+	pushedAt  map[string]time.Time // when each element was sent
+	uncertain []peer               // the nodes of the pops whose outcome is unknown
+	spanning  int                  // pops from lists in several groups that have returned an element
 }
 
 const popLists = 4
@@ -33,6 +34,7 @@ func popKey(tag int) string { return "jobs{" + testbed.BusyTag(tag) + "}" }
 // Prepare implements Workload.
 func (p *Pops) Prepare(l *Load) error {
 	p.pushed = map[string]history.Outcome{}
+	p.pushedAt = map[string]time.Time{}
 	return l.needsLevel(crossGroupLevel)
 }
 
@@ -51,11 +53,13 @@ func (p *Pops) push(c *crossClient) {
 	for len(r.commands) == 0 || (r.multi && len(r.commands) < 2) {
 		r.commands = append(r.commands, []string{"RPUSH", popKey(c.rnd.IntN(popLists)), c.token() + strconv.Itoa(len(r.commands))})
 	}
+	sent := time.Now()
 	_, result := c.request(r)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, words := range r.commands {
 		p.pushed[words[2]] = result
+		p.pushedAt[words[2]] = sent
 	}
 }
 
@@ -75,11 +79,12 @@ func (p *Pops) pop(c *crossClient) {
 	case chance < 40:
 		words = slices.Concat([]string{"BLMPOP", wait, strconv.Itoa(len(keys))}, keys, []string{"RIGHT"})
 	}
+	at := c.conn.peer
 	answers, result := c.request(oneCommand(words...))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if result == history.Unknown {
-		p.uncertain++
+		p.uncertain = append(p.uncertain, at)
 	}
 	if result != history.Acknowledged || answers[0] == nil {
 		return
@@ -108,11 +113,15 @@ func (p *Pops) Check(l *Load) error {
 		}
 		found = append(found, elementsOf(answer)...)
 	}
-	return errors.Join(violationsOf(p.clients), checkPops(p.pushed, found, p.uncertain))
+	var deaths []time.Time
+	for _, at := range p.uncertain {
+		deaths = append(deaths, l.deathOf(at))
+	}
+	return errors.Join(violationsOf(p.clients), checkPops(p.pushed, p.pushedAt, found, deaths))
 }
 
-// checkPops compares the pushed elements with those that were popped or are still stored. Up to mayLose of them may be missing.
-func checkPops(pushed map[string]history.Outcome, found []string, mayLose int) error {
+// checkPops compares the pushed elements with those that were popped or are still stored. For the others, see unexcused.
+func checkPops(pushed map[string]history.Outcome, pushedAt map[string]time.Time, found []string, deaths []time.Time) error {
 	rest := maps.Clone(pushed)
 	for _, element := range found {
 		result, isLeft := rest[element]
@@ -121,9 +130,15 @@ func checkPops(pushed map[string]history.Outcome, found []string, mayLose int) e
 		}
 		delete(rest, element)
 	}
-	maps.DeleteFunc(rest, func(_ string, result history.Outcome) bool { return result != history.Acknowledged })
-	if len(rest) > mayLose {
-		return fmt.Errorf("%d pops have an unknown outcome, but %d elements are lost: %v", mayLose, len(rest), slices.Sorted(maps.Keys(rest)))
+	lost := map[string]time.Time{}
+	for element, result := range rest {
+		if result == history.Acknowledged {
+			lost[element] = pushedAt[element]
+		}
+	}
+	if element, found := unexcused(lost, deaths); found {
+		return fmt.Errorf("the elements %v are lost. Of the %d pops with an unknown outcome, too few had a live node when %s was pushed",
+			slices.Sorted(maps.Keys(lost)), len(deaths), element)
 	}
 	return nil
 }
@@ -134,5 +149,5 @@ func (p *Pops) Spanning() int { return p.spanning }
 
 // String implements Workload.
 func (p *Pops) String() string {
-	return fmt.Sprintf("%d pops, %d across groups, %d uncertain", len(p.popped), p.spanning, p.uncertain)
+	return fmt.Sprintf("%d pops, %d across groups, %d uncertain", len(p.popped), p.spanning, len(p.uncertain))
 }

@@ -38,6 +38,7 @@ type levelConn struct {
 	node      string // the node's ID
 	redirects bool   // the node is in cluster mode
 	level     string
+	peer      peer
 }
 
 // runs reports whether the client should keep running.
@@ -139,7 +140,8 @@ func (c *worker) connectAt(n *testbed.Node, levels ...string) *levelConn {
 		conn.Close()
 		return nil
 	}
-	return &levelConn{Client: conn, number: c.load.History.Connection(), node: n.ID, redirects: n.Redirects, level: level}
+	return &levelConn{Client: conn, number: c.load.History.Connection(), node: n.ID, redirects: n.Redirects, level: level,
+		peer: peer{n, time.Now()}}
 }
 
 func (c *worker) close(conn **levelConn) {
