@@ -50,6 +50,8 @@ const (
 	// ReplyInParts is the status that begins the reply that a token keeps for a transaction that has spanned groups. PartHead.Once.Layout
 	// follows, and then an array with the replies of each part.
 	ReplyInParts = crossgroup.KeptParts
+	// ReplySlotsArrived is the error with which a part that has PartHead.Slots answers a read that must be sent again.
+	ReplySlotsArrived = crossgroup.SlotsArrived
 )
 
 // ReadPartHead reads what PartHead.Append has written.
@@ -59,7 +61,7 @@ func ReadPartHead(b []byte) (PartHead, error) { return crossgroup.ReadHead(b) }
 // Machine.Vouch. author may be nil. The item answers OK if the part is accepted, and the replies to the commands then go to its PartWaiter.
 // Any other answer means that the part has no effect. It must be proposed at most once.
 //
-// The commands of a part without other participants may be any items for which Machine.MayQueue returns true.
+// The commands of a bundle, and of a part without other participants, may be any items for which Machine.MayQueue returns true.
 func DraftPart(author *logitem.Origin, head, watched []byte, commands []logitem.Draft) logitem.Draft {
 	return crossgroup.DraftPart(author, head, watched, commands)
 }
@@ -113,6 +115,20 @@ func TrimBacklog(answer string, end uint64) ([]byte, error) {
 // ForgetGroup returns the item that ends all waiting for a group that will never apply anything again. abandoned says that the group may have
 // run transactions that it has not told the others about.
 func ForgetGroup(group int, abandoned bool) []byte { return crossgroup.Forget(group, abandoned) }
+
+// VisibleTransactions returns the pending transactions that write, and may have run in other groups already.
+func (m *Machine) VisibleTransactions() []TransactionID { return crossgroup.Of(m.core()).Visible() }
+
+// AnyPending reports whether one of some transactions is still pending, and returns the index of the last entry.
+func (m *Machine) AnyPending(ids []TransactionID) (pending bool, index uint64) {
+	return crossgroup.Of(m.core()).AnyPending(ids)
+}
+
+// KeysUnchanged reports whether keys of database 0 are known to have neither changed since the entry at since, nor expired. It also returns
+// the index of the last entry, up to which the answer holds.
+func (m *Machine) KeysUnchanged(keys [][]byte, since uint64) (unchanged bool, index uint64) {
+	return crossgroup.Of(m.core()).Unchanged(keys, since)
+}
 
 // ConsistentSince is like Consistent, but also refuses the calls unless their keys are unchanged since the entry at index.
 func (m *Machine) ConsistentSince(w *watch.Watcher, index, seed uint64, calls []Call) bool {

@@ -105,14 +105,21 @@ func awaitLeases(t testing.TB, clients ...*client) {
 }
 
 // TestHotPathDoesNotAllocate: the server must execute GET and SET without allocating memory, also mixed and in several groups.
+// Only a plain connection that keeps changing the group of its writes allocates, because they become a transaction.
 //
 // The test counts all allocations of the process, from the client's socket to the log and back. Raft and the log allocate a few dozen
 // times for each entry. So a batch must allocate exactly as often as its entries do without a server, and reads must not allocate at all.
 func TestHotPathDoesNotAllocate(t *testing.T) {
-	for name, n := range map[string]*node{"one group": start(t), "three groups": startThreeGroups(t).node} {
+	for name, n := range map[string]*node{
+		"one group": start(t), "three groups": startThreeGroups(t).node, "cluster mode": startThreeGroups(t, "cluster-enabled", "yes").node,
+	} {
+		mixed := "get key;set a 1;get a;set b 2;get b;set c 3;set a 4;get a"
+		if name == "three groups" {
+			mixed = "get key;set a 1;get a;set foo 2;get foo;set d 3;set a 4;get a" // all in group 2
+		}
 		c := n.dial()
 		awaitLeases(t, c)
-		for _, line := range []string{"get key", "set key value2", "get key;set a 1;get a;set b 2;get b;set c 3;set a 4;get a"} {
+		for _, line := range []string{"get key", "set key value2", "get a;get b", mixed} {
 			for _, batch := range []int{1, 16} {
 				run := c.repeater(line, batch)
 				want := allocations(n.replayer(run))

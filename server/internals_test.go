@@ -62,6 +62,12 @@ func openDataGroup(s *Server, number int, m *fsm.Machine) (serve func()) {
 	return func() { s.groups.AddGroup(g) }
 }
 
+// startRootCourier lets group 0 take part in transactions across groups, as Attach does.
+func startRootCourier(s *Server) { s.node.Go(s.groups.Root.DeliverMessages) }
+
+// deliverRootMessages lets subscribers get the messages of group 0, as Attach does.
+func deliverRootMessages(s *Server) { s.groups.Root.TellAfter(0) }
+
 // dropDataGroup removes a copy that sessions use.
 func dropDataGroup(s *Server, number int) { s.groups.RemoveGroup(s.groups.Hosted(number)) }
 

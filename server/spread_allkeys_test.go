@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -51,7 +52,8 @@ func TestAllKeysWithOldMap(t *testing.T) {
 	}
 }
 
-// A client writes while a flush waits for a move. The groups that have been flushed must not delete that write.
+// Below level 13, each group flushes by itself. A client writes while the flush waits for a move. The groups that have been
+// flushed must not delete that write.
 func TestFlushTakesEffectOnce(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
@@ -60,7 +62,11 @@ func TestFlushTakesEffectOnce(t *testing.T) {
 		}
 		const key = "a" // in group 2
 		for _, target := range []int{0, 2} {
-			c := startThreeGroups(t)
+			c, spread := startGroupsAtLevel(t, fsm.LevelProduction)
+			spread()
+			for i := range spreadKeyCount {
+				c.client.expect(fmt.Sprint("SET key:", i, " old"), "+OK")
+			}
 			steps := c.moveSteps(slots.Range(0, 4000), 1, target)
 			for _, step := range steps[:4] { // up to Take
 				step()

@@ -63,6 +63,7 @@ func startBeforeSpread(t testing.TB, settings ...string) (c *threeGroups, spread
 func attachThreeGroups(n *node) (c *threeGroups, spread func()) {
 	c = &threeGroups{testCluster: n.cluster}
 	setCluster(n.srv, c) // not Attach, which starts the controller
+	startRootCourier(n.srv)
 	n.srv.Ready()
 	c.client, c.srv, c.node = n.dial(), n.srv, n
 	return c, func() {

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
@@ -32,12 +34,13 @@ func (c *threeGroups) watchProposals(before func(item []byte)) {
 	})
 }
 
-// The slot of foo is frozen at first. That of bar is in the other group.
+// Below level 13, only messages wait for the writes of other slots. The slot of foo is frozen at first. That of bar is in the other group.
 func TestPublishFollowsEarlierWrites(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
 		for _, publish := range []string{"PUBLISH", "SPUBLISH"} {
-			c := startThreeGroups(t)
+			c, spread := startGroupsAtLevel(t, fsm.LevelProduction)
+			spread()
 			thaw := c.freezeUpperHalf()
 			var tries, messages atomic.Int32
 			c.watchProposals(func(item []byte) {
@@ -59,11 +62,52 @@ func TestPublishFollowsEarlierWrites(t *testing.T) {
 	})
 }
 
+// While the slot of a pipeline's first write is frozen, nothing of the pipeline takes effect, in any group. foo and a are in group 2, but only
+// the slot of foo is frozen. bar is in group 1.
+func TestPipelineFollowsRefusedWrite(t *testing.T) {
+	t.Parallel()
+	for _, later := range [][]string{
+		{"SET a 1"},
+		{"SET bar 1"},
+		{"PUBLISH news 1"},
+		{"SPUBLISH bar 1"},
+		{"PUBLISH news 1", "SET bar 1", "SET a 1", "SET bar 2"}, // a bundle
+	} {
+		t.Run(strings.Join(later, ","), func(t *testing.T) {
+			simulate(t, func(t testing.TB) {
+				c := startThreeGroups(t)
+				deliverRootMessages(c.srv)
+				subscriber, reader := c.node.dial(), c.node.dial()
+				subscriber.do("SUBSCRIBE news")
+				subscriber.do("SSUBSCRIBE bar")
+				a := fsm.Attempt{From: 2, To: 1, Number: c.groups[2].m.Ownership().LastAttempt + 1, Slots: slots.Range(12182, 12182)}
+				c.apply(2, fsm.Leave(a))
+				c.apply(2, fsm.Freeze(a))
+				c.client.send(append([]string{"SET foo 1"}, later...)...)
+				time.Sleep(200 * time.Millisecond)
+				reader.expect("EXISTS a bar", ":0")
+				if got := subscriber.do("PING"); !strings.Contains(got, "pong") {
+					t.Errorf("the subscriber has got %s", got)
+				}
+				c.apply(2, fsm.Abort(a))
+				c.client.expectReplies("+OK")
+				for _, line := range later {
+					if strings.Contains(line, "PUBLISH") {
+						c.client.expectReplies(":1")
+					} else {
+						c.client.expectReplies("+OK")
+					}
+				}
+			})
+		})
+	}
+}
+
 // After an overflow, a refused write is not repeated. A client that gets no replies must not go on as if the write were applied.
 func TestSilentClientIsClosedAfterLostRefusal(t *testing.T) {
 	t.Parallel()
-	// At later levels group 0 runs nothing behind a refused write, so there is no large reply.
-	for name, level := range map[string]uint64{"old map": fsm.LevelOnce, "spread": fsm.NewestLevel} {
+	// At later levels the group runs nothing behind a refused write, so there is no large reply.
+	for name, level := range map[string]uint64{"old map": fsm.LevelOnce, "spread": fsm.LevelProduction} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t testing.TB) {
 				c, spread := startGroupsAtLevel(t, level)

@@ -35,7 +35,18 @@ func crossWorkloads() []crossWorkload {
 		{"X4", "MGET of 10 keys", 50, func(k keyPicker) load.Exchange { return onTenKeys(k, "MGET") }},
 		{"X5", "MSET of 10 keys", 50, func(k keyPicker) load.Exchange { return onTenKeys(k, "MSET", string(make([]byte, valueSize))) }},
 		{"X6", "X1 on one connection", 1, func(k keyPicker) load.Exchange { return incrementing(k.pair()...) }},
+		{"X7", "pipelines of 16 SETs", 50, func(k keyPicker) load.Exchange { return pipelineOf(k, "SET", string(make([]byte, valueSize))) }},
+		{"X8", "pipelines of 16 GETs", 50, func(k keyPicker) load.Exchange { return pipelineOf(k, "GET") }},
 	}
+}
+
+// pipelineOf returns 16 commands, each with a random key that is followed by the given arguments.
+func pipelineOf(k keyPicker, name string, afterKey ...string) load.Exchange {
+	e := load.Exchange{Replies: 16}
+	for range e.Replies {
+		e.Commands = load.AppendRequest(e.Commands, name, append([]string{load.Key(rand.IntN(k.keys))}, afterKey...)...)
+	}
+	return e
 }
 
 func incrementing(keys ...string) load.Exchange {

@@ -82,12 +82,15 @@ type Header struct {
 	// MarksScriptErrors asks the member to mark the errors that scripts return, so that the origin can tell them from cluster errors.
 	// Members that run earlier versions ignore it.
 	MarksScriptErrors bool
+	// ChecksReads asks for Result.Steady, which refers to the entry at Noted. It needs feature level 13.
+	ChecksReads bool
+	Noted       uint64
 }
 
 // flags returns the fields that are encoded as bits, the lowest first.
-func (h *Header) flags() [11]*bool {
+func (h *Header) flags() [12]*bool {
 	return [...]*bool{&h.NoTouch, &h.Watching, &h.Tracks, &h.Broadcast, &h.NoLoop, &h.Remember, &h.Multi, &h.Copies, &h.Confirms, &h.Imports,
-		&h.MarksScriptErrors}
+		&h.MarksScriptErrors, &h.ChecksReads}
 }
 
 // A Request is a header and complete commands in RESP. It may have no commands.
@@ -115,6 +118,9 @@ func appendRequest(dst []byte, h *Header, size int) []byte {
 	for _, p := range h.Prefixes {
 		dst = wire.AppendBytes(dst, p)
 	}
+	if h.ChecksReads {
+		dst = binary.AppendUvarint(dst, h.Noted)
+	}
 	binary.BigEndian.PutUint32(dst[start+1:], uint32(len(dst)-start-frameHeadSize+size))
 	return dst
 }
@@ -138,6 +144,9 @@ func parseRequest(body []byte) (q Request, err error) {
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		q.Prefixes = append(q.Prefixes, string(r.Bytes()))
 	}
+	if q.ChecksReads {
+		q.Noted = r.Uvarint()
+	}
 	q.Commands = r.Rest()
 	knownProtocol := q.Protocol == 2 || q.Protocol == 3
 	knownLevel := q.Level.Kind <= consistency.LinearizableStrict
@@ -157,6 +166,8 @@ type Result struct {
 	Dropped bool
 	// Delayed says that the commands had to wait for a leader.
 	Delayed bool
+	// Steady says that Header.ChecksReads was set, and that nothing that the commands have read has changed since Header.Noted.
+	Steady bool
 	// If Header.Copies was set, Local is 1 if the member has the entry at WroteAt on disk, and Replicas is how many other nodes have it.
 	Local, Replicas int64
 	// RepeatWith is the command, in RESP, to use when retrying a blocking read that was refused after it had waited. It is empty if the
@@ -192,6 +203,9 @@ func AppendResult(dst []byte, r Result) []byte {
 	if r.Delayed {
 		flags |= 2
 	}
+	if r.Steady {
+		flags |= 4
+	}
 	for _, n := range [...]uint64{r.WroteAt, r.Applied, flags, uint64(r.Local), uint64(r.Replicas)} {
 		body = binary.AppendUvarint(body, n)
 	}
@@ -213,6 +227,7 @@ func parseResult(bulk []byte) (result Result, err error) {
 	flags := r.Uvarint()
 	result.Dropped = flags&1 != 0
 	result.Delayed = flags&2 != 0
+	result.Steady = flags&4 != 0
 	result.Local = int64(r.Uvarint())
 	result.Replicas = int64(r.Uvarint())
 	result.RepeatWith = r.Bytes()

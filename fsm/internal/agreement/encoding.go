@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -67,7 +66,7 @@ func (t *Transaction) isValid() bool {
 	}
 	for i := range t.Holds {
 		h := &t.Holds[i]
-		if h.Slot >= command.Slots || !ascends(h.Keys, bytes.Compare) || (i > 0 && t.Holds[i-1].Slot > h.Slot) {
+		if !ascends(h.Keys, bytes.Compare) || (i > 0 && t.Holds[i-1].Slot > h.Slot) {
 			return false
 		}
 	}

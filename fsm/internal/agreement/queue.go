@@ -211,7 +211,8 @@ func (q *Queue) Forget(group int, lost bool) {
 	q.changed = true
 }
 
-// Withdraw aborts a pending transaction that has no peers, at the next call of Advance. The Host must not have begun to run it.
+// Withdraw aborts a pending transaction at the next call of Advance. The Host must not have begun to run it. The peers are not told, so the
+// caller must withdraw it from their queues too.
 func (q *Queue) Withdraw(t *Transaction) {
 	t.overdue = true
 	q.changed = true

@@ -46,6 +46,9 @@ type Footprint struct {
 	Refused bool // the commands use a slot or a database that is not served, or must not overtake a refused item
 	Flushes bool // a command deletes all keys of database 0
 
+	OtherDatabases bool // a command uses a database other than 0
+	Publishes      bool // a command sends a message to a channel that has no slot
+
 	earlier *refusals  // what the current entry has refused so far; nil outside of an entry
 	nested  bool       // the commands are part of an item that has passed the check, and has begun to run
 	slots   *slots.Set // if not nil, collects the slots that the commands use
@@ -111,6 +114,13 @@ func (f *Footprint) checkHolds(u KeyUse) {
 	}
 }
 
+// checkOutsideSlots is like checkHolds, but for state.OtherDatabases or state.Messages. A command that has begun is not refused for them.
+func (f *Footprint) checkOutsideSlots(what uint16) {
+	if holds := f.State.Holds; holds != nil && !f.Unheld && !f.Scripted && !f.nested && holds.HoldsKey(what, nil, false) {
+		f.Refused = true
+	}
+}
+
 func isHeld(st *state.State, u KeyUse) bool {
 	if u.WholeSlot {
 		return st.Holds.HoldsSlot(u.Slot)
@@ -143,6 +153,14 @@ func (f *Footprint) AddCommand(spec *command.Spec, db int, args [][]byte) {
 	})
 	if !st.HasDatabase(db) && !spec.Is(command.PubSub) {
 		f.Refused = true
+	}
+	switch {
+	case spec.Is(command.PubSub) && spec.Spread.Scope == command.ScopeShared:
+		f.Publishes = true
+		f.checkOutsideSlots(state.Messages)
+	case db != 0:
+		f.OtherDatabases = true
+		f.checkOutsideSlots(state.OtherDatabases)
 	}
 	if f.earlier != nil && f.earlier.all {
 		f.Refused = true
@@ -179,7 +197,8 @@ func (f *Footprint) addAllKeys(write bool) {
 	}
 	f.Flushes = true
 	refusedEarlier := f.earlier != nil && f.earlier.any
-	if refusedEarlier || st.Ownership.Stage == ownership.Given {
+	namesSlots := f.Partial && f.nested && !f.Scripted && st.Level >= call.LevelDefaults // it can leave the given slots alone
+	if refusedEarlier || (st.Ownership.Stage == ownership.Given && !namesSlots) {
 		f.Refused = true
 	}
 	if st.Holds != nil || f.Collect != nil {
@@ -241,8 +260,8 @@ func (m *Machine) refusesItem(spec *command.Spec, h *logitem.Header, args [][]by
 	f.addItem(m, spec, h.DB, args)
 	e.refusals.any = true
 	e.refusals.all = e.refusals.all || f.Flushes
-	if m.group == 0 && m.state.Level >= call.LevelProduction {
-		// A node that does not know of RAFT SPREAD yet relies on the order of its whole proposal: PUBLISH must not overtake a refused SET.
+	if m.state.Level >= call.LevelDefaults || (m.group == 0 && m.state.Level >= call.LevelProduction) {
+		// A plain connection relies on the order of its whole proposal. So does any client of a node that does not know of RAFT SPREAD yet.
 		e.pipeline.stopped = true
 	}
 	return true

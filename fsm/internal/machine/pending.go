@@ -3,6 +3,7 @@ package machine
 import (
 	"github.com/redraftdb/redraft/fsm/internal/state"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -22,6 +23,16 @@ func (m *Machine) RunPending(out reply.Sink, run func()) (refused bool) {
 	run()
 	m.timing.lap(out)
 	return m.entry.forgetRefusals()
+}
+
+// RunDated calls run, which runs an item that an earlier entry may have logged. If the item says when it arrived, its samples get that time.
+func (m *Machine) RunDated(item []byte, run func()) {
+	st := m.state
+	if estimate := logitem.ArrivalOf(item).Estimate; estimate != 0 && estimate >= st.Clock-maxDelay {
+		st.SampleTime = min(st.Clock, estimate)
+	}
+	run()
+	st.SampleTime = 0
 }
 
 // Inspect calls look as if it were the handler of an item, within ctx.Budget. look must change nothing, although its lookups may delete

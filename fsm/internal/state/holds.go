@@ -15,6 +15,12 @@ type Holds interface {
 	Pins(slot uint16, key []byte) bool
 }
 
+// These numbers take the place of a slot, for what a transaction can hold besides keys of database 0. Each has one key, which is empty.
+const (
+	OtherDatabases = command.Slots + iota // all keys of all other databases
+	Messages                              // the order of the messages that PUBLISH sends in group 0
+)
+
 // IsHeld reports whether a pending transaction holds a key, for any use.
 func (st *State) IsHeld(db int, key []byte) bool {
 	return st.Holds != nil && db == 0 && st.Holds.HoldsKey(command.Slot(key), key, true)

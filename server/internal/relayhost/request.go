@@ -36,6 +36,9 @@ func (s *stream) serve(request *relay.Request) bool {
 	if !s.addCommands(request) {
 		return false
 	}
+	if request.ChecksReads {
+		s.read = new(router.ReadSet)
+	}
 	s.request.RunIn(g)
 	c.AppendPushes()
 	if c.Delays.Abandoned() {
@@ -60,6 +63,17 @@ type transaction struct {
 	broken bool // a command was rejected, so EXEC fails
 	queue  []router.Call
 	part   []byte // see router.Preamble.Part
+
+	outer *transaction // the part of a bundle that this transaction is a command of; usually nil
+}
+
+// begin begins a transaction, inside t if that is open.
+func (t *transaction) begin() {
+	if t.open {
+		*t = transaction{open: true, outer: new(*t)}
+	} else {
+		*t = transaction{open: true}
+	}
 }
 
 // addCommands adds the commands of a relayed request to the router's request. It returns false if they are malformed.
@@ -69,7 +83,10 @@ func (s *stream) addCommands(request *relay.Request) bool {
 	for rest := request.Commands; len(rest) > 0; {
 		if after, begins := bytes.CutPrefix(rest, []byte(router.BeginTransaction)); begins {
 			rest = after
-			t = transaction{open: true}
+			if t.outer != nil {
+				return false
+			}
+			t.begin()
 			continue
 		}
 		args, after, ok := resp.ParseCommand(rest, nil)
@@ -81,6 +98,9 @@ func (s *stream) addCommands(request *relay.Request) bool {
 		if valid && !belongs {
 			t.part = p.Part
 			valid = s.addCommand(&t, &request.Header, args)
+		}
+		if valid && !belongs && len(t.queue) > 0 {
+			p.CompleteQueued(&t.queue[len(t.queue)-1])
 		}
 		if valid && !belongs && !t.open {
 			valid = p.Complete(s.request.Last())
@@ -100,11 +120,16 @@ func (s *stream) addCommand(t *transaction, h *relay.Header, args [][]byte) (ok 
 		return ok
 	}
 	e, problem := s.check(h.DB, args, t.part != nil)
-	if e != nil && e.Spec.Is(command.RunQueue) && t.open {
-		return s.addTransaction(t, e, args, problem)
-	}
+	endsTransaction := e != nil && e.Spec.Is(command.RunQueue) && t.open
 	var call router.Call
-	if problem == "" {
+	switch {
+	case endsTransaction && t.outer == nil:
+		return s.addTransaction(t, e, args, problem)
+	case endsTransaction:
+		call = router.NewTransaction(e, args, t.queue)
+		t.outer.broken = t.outer.broken || t.broken
+		*t = *t.outer
+	case problem == "":
 		var ok bool
 		call, ok = s.client.NewRelayedCall(e, h.DB, args, h.Remember && h.Tracks, t.open)
 		if !ok || (t.open && e.Route == commands.OnSession) {
@@ -188,14 +213,11 @@ func (s *stream) check(db int, args [][]byte, endsPart bool) (*commands.Info, st
 func (s *stream) Answered(calls []router.Call) {
 	for i := range calls {
 		call := &calls[i]
-		ownTime := call.Took
 		// The last times belong to the QUEUED replies of a transaction. Replace them with the times of the queued commands.
-		queuedTimes := s.result.Times[len(s.result.Times)-len(call.Queue):]
-		for j := range call.Queue {
-			queuedTimes[j] = call.Queue[j].Took
-			ownTime -= call.Queue[j].Took
+		s.result.Times = call.AppendTimes(s.result.Times[:len(s.result.Times)-call.Queued()])
+		if s.read != nil {
+			s.read.Add(call)
 		}
-		s.result.Times = append(s.result.Times, max(0, ownTime))
 		if call.Refused {
 			s.client.Out.RefuseSlot()
 		}
@@ -217,6 +239,10 @@ func (s *stream) completeResult(h *relay.Header) {
 	r.Dropped = g.Ctx.Err() != nil
 	r.Delayed = s.client.Delays.Total > 0
 	r.Applied, _ = g.Machine.Applied()
+	if s.read != nil {
+		r.Steady, _ = s.read.Unchanged(g.Machine, h.Noted)
+		s.read = nil
+	}
 	if h.Copies {
 		s.host.cfg.Leaders.AskMembers()
 		g.AskReplicas(h.WroteAt)

@@ -34,6 +34,8 @@ type stream struct {
 
 	confirms bool         // the origin must be asked before a delayed write of the current request is proposed
 	result   relay.Result // the result of the current request so far
+
+	read *router.ReadSet // what the current request has read; nil unless relay.Header.ChecksReads is set
 }
 
 func newStream(h *Host, id uint64, conn *relay.Conn) *stream {

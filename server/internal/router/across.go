@@ -93,10 +93,7 @@ func (x *crossing) mayReadDirectly() bool {
 			return false
 		}
 	}
-	return x.client.ignoresHolds(x.call) || !slices.ContainsFunc(x.commands, func(c Call) bool {
-		readsConsumers := c.Spec.Group == "stream" && c.Spec.Spread.Scope != command.ScopeEachSlot
-		return c.Spec.Script != 0 || readsConsumers || c.Spec.DynamicKeysOption(c.Args) != ""
-	})
+	return x.client.ignoresHolds(x.call) || !slices.ContainsFunc(x.commands, func(c Call) bool { return c.readsUnrecorded() })
 }
 
 // readDirectly reads the groups without the log. It returns false if the keys change too often for that.

@@ -68,7 +68,15 @@ func (f fanOut) gather(out *output.Buffer) {
 		out.Error(errs.NoMaster)
 		return
 	}
-	complete, problem := call.gathering.ask(f)
+	complete, problem := false, ""
+	if f.needsOneMoment() {
+		complete = f.gatherAtOnce(out)
+		if !complete {
+			return
+		}
+	} else {
+		complete, problem = call.gathering.ask(f)
+	}
 	switch {
 	case problem != "":
 		call.failOrWait(problem, out)

@@ -271,7 +271,7 @@ func refuseAll(calls []*Call, failure errs.Failure) {
 func (c *Call) takeTimes(times []int64, queued bool) []int64 {
 	c.Took = 0
 	for i := 0; queued && i < len(c.Queue); i++ {
-		times = c.Queue[i].takeTimes(times, false)
+		times = c.Queue[i].takeTimes(times, true)
 		c.Took += c.Queue[i].Took
 	}
 	if len(times) == 0 {

@@ -12,12 +12,13 @@
 //  6. If a member has failed, recoverLost asks another one what has become of its calls.
 //  7. If the next call was refused, because its slot is moving or its group has no leader, pauseIfRefused waits for a change.
 //
-// Most requests take one round. A command that spans several groups, such as MGET or DBSIZE, gets a round of its own, in which it is split
+// Most requests take one round, unless they write to several groups. A command that spans several groups, such as MGET or DBSIZE, gets a round of its own, in which it is split
 // into pieces that run as a nested request (fanout.go).
 //
 // # Order
 //
-// Calls for the same slot take effect in order. If the cluster has only one group, all calls do. Three rules ensure this:
+// The calls of a plain connection take effect in order, even in different groups (sequence.go). In cluster mode, those for the same slot do.
+// Within a group, three rules ensure this:
 //
 //   - A client has at most one proposal in flight per group. An entry may end early, and the rest of a proposal is then applied after later
 //     entries (cluster/proposal). A second proposal could overtake that remainder.

@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/seeded"
 )
 
 // FlushSlots runs FLUSHDB for the slots of set that are in the client's scope, and returns the reply. e describes FLUSHDB.
@@ -20,7 +21,8 @@ func (c *Client) FlushSlots(e *commands.Info, set slots.Set) []byte {
 	return c.do(rules{}, call).Reply
 }
 
-// flush runs one round of FLUSHDB in database 0, of FLUSHALL, or of FT.DROPINDEX DD. It flushes the slots of the client's scope.
+// flush runs one round of FLUSHDB in database 0, of FLUSHALL, or of FT.DROPINDEX DD. It flushes the slots of the client's scope. A flush of
+// a plain connection is a transaction (atonce.go). Otherwise each group proceeds by itself.
 //
 // Slots may move between groups that have been flushed and groups that have not. Each slot must be flushed exactly once: a second flush
 // would delete what a client wrote after it saw the effect of the first flush. So each group is told which slots to flush, no slot is
@@ -29,6 +31,10 @@ func (c *Client) FlushSlots(e *commands.Info, set slots.Set) []byte {
 func (r *Request) flush(call *Call, out *output.Buffer) {
 	c := r.client
 	f := fanOut{client: c, call: call}
+	if call.gathering == nil && call.is(command.WholeDatabase) && c.keepsOrder() && seeded.Bug != seeded.FlushByGroup {
+		f.flushAtOnce(out)
+		return
+	}
 	if call.gathering == nil {
 		call.gathering = &gathering{left: slots.All(), others: call.Spec.Spread.Scope == command.ScopeAllDatabases && !c.Options.Clustered,
 			keepIndexes: c.Options.Clustered && call.is(command.WholeDatabase)} // the other masters keep their keys

@@ -21,6 +21,8 @@ import (
 //  4. A write waits if an earlier call is for another group that has no leader; see repeats.go.
 //  5. A call waits if an earlier call for the same slot is waiting. All calls without a slot are treated as sharing one extra slot.
 //
+// From fsm.LevelDefaults on, the calls of a plain connection to a sharded cluster follow the stricter rules of sequence.go instead.
+//
 // An ordering belongs to one round, and sees the calls in the order of the request.
 type ordering struct {
 	request *Request

@@ -20,7 +20,7 @@ import (
 // of its proposal. The proposal only gets it a place in the group's queue, and this node's machine writes the replies when it runs. There are
 // two kinds:
 //
-//   - A transaction's part for one group, which the client's node has made (across.go).
+//   - A transaction's part for one group, which the client's node has made (across.go, shares.go).
 //   - Ordinary calls that the machine has refused, presumably because a transaction holds one of their keys. They form a part that has no
 //     other participants. If they were simply retried, they might never find a busy key free.
 
@@ -68,6 +68,9 @@ func (c *Call) setPart(p *part) {
 	if p.encoded != nil {
 		c.traits |= writes | logged
 		c.size += len(p.encoded)
+	}
+	if p.head.Slots != nil && len(c.Queue) > 0 {
+		c.Queue[0].traits |= partial
 	}
 }
 
@@ -148,6 +151,9 @@ func (t *copyTarget) draftTurn(calls []*Call) ([]*Call, logitem.Draft) {
 	if first.isLoggedPart() {
 		replies.Array(len(first.Queue))
 		t.beginTurn(first.part.head.ID, replies)
+		if first.part.head.Bundle {
+			return calls[:1], fsm.DraftPart(nil, first.part.encoded, nil, t.draftBundle(first))
+		}
 		author, watched, items := t.draftQueue(first)
 		return calls[:1], fsm.DraftPart(author, first.part.encoded, watched, items)
 	}
@@ -156,13 +162,14 @@ func (t *copyTarget) draftTurn(calls []*Call) ([]*Call, logitem.Draft) {
 	for i, call := range calls {
 		item := call.withToken(c, t.draft(call))
 		item.Header.Ticket = call.ticket
+		item.Header.Arrival = t.arrivalOf(call)
 		size += item.Len()
 		if i > 0 && (size > proposalBytes || call.state == answered) {
 			break
 		}
 		items = append(items, item)
 	}
-	head := fsm.PartHead{ID: c.router.nextID(size), Groups: []int{t.copy.Number}}
+	head := fsm.PartHead{ID: c.router.nextID(size), Groups: []int{t.copy.Number}, Bundle: t.copy.Machine.HasLevel(fsm.LevelDefaults)}
 	t.beginTurn(head.ID, replies)
 	return calls[:len(items)], fsm.DraftPart(nil, head.Append(nil), nil, items)
 }

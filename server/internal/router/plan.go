@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/seeded"
 )
 
 // A batch holds one group's calls in a round, in order.
@@ -19,6 +20,9 @@ type batch struct {
 	closed  bool // the batch has a read that must run in this node's copy before a later write is proposed
 	target  target
 	local   copyTarget // keeps its buffers for later rounds and requests
+
+	// With sequence.checksReads: the index that the round has noted, and the last index at which the batch is known to be steady.
+	noted, steadyAt uint64
 }
 
 // A target runs a batch. In a round, prepare, send and receive are either called in this order, or not at all. release ends the round.
@@ -32,6 +36,8 @@ type target interface {
 	send()
 	// receive sets the results of the writes that were sent.
 	receive()
+	// isSteady reports whether what the batch has read is known to be unchanged since batch.noted; see steady.go.
+	isSteady() bool
 	// release frees what the target holds. No call is left in the sent state.
 	release()
 }
@@ -61,6 +67,12 @@ func (r *Request) plan() {
 	first := &r.calls[r.next]
 	// Some calls continue as they have begun after RAFT GATHER: those that have been split, and those that need a watcher in a certain group.
 	spread := (r.clusterMap.IsSpread() || first.gathering != nil || r.client.needsWatchers(first)) && r.rules.in == nil
+	r.sequence.checksReads = false
+	r.sequence.lastRead = nil
+	if spread && r.receiver != nil && c.keepsOrder() && seeded.Bug != seeded.UnorderedPipelines {
+		r.planSequence()
+		return
+	}
 	order := ordering{request: r, spread: spread}
 	planned := 0
 	for i := r.next; i < len(r.calls) && !order.closed; i++ {

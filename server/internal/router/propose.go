@@ -256,8 +256,9 @@ func (t *copyTarget) fillProposal() {
 		return
 	}
 	canCount := t.copy.Machine.HasLevel(fsm.LevelPipelines)
-	// Group 0 can refuse the rest of a proposal only if it knows how many items follow.
+	// A group can refuse the rest of a proposal only if it knows how many items follow.
 	countsEvery := t.copy.Number == core.RootGroup && slices.ContainsFunc(t.sent[1:], (*Call).followsAllSlots)
+	countsEvery = countsEvery || (len(t.sent) > 1 && t.batch.request.clusterMap.IsSpread() && c.keepsOrder())
 	for i, call := range t.sent {
 		following := 0
 		needsCount := countsEvery || call.kind == readKind || i%countEvery == 0

@@ -30,6 +30,9 @@ type readBuffers struct {
 func (t *copyTarget) read(firstRead *Call) {
 	r, c := t.batch.request, t.client
 	failure := t.awaitReads()
+	if failure == "" {
+		failure = t.awaitVisible(firstRead)
+	}
 	switch {
 	case t.failsWithCopy(failure), !r.clusterMap.IsSpread() && c.node.ClusterMap().IsSpread():
 		// A node that was lagging may only now have learned that the cluster is sharded.

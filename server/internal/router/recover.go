@@ -156,7 +156,11 @@ func (c *Client) inquire(calls []*Call) inquiryResult {
 		case call.mayRunAgain(output.IntegerIn(outcomes[i])) && !later.conflict(call):
 			call.refuse(errs.SlotMoving)
 		}
-		if call.state != retrying {
+		switch {
+		case call.state == retrying:
+		case c.keepsOrder():
+			later[command.NoSlot] = true
+		default:
 			later.add(call)
 		}
 	}

@@ -75,6 +75,8 @@ func (t *relayTarget) send() {
 	h := t.client.relayHeader(t.batch.number)
 	h.Multi = t.sent[0].kind == transactionKind
 	h.Remember = slices.ContainsFunc(t.sent, func(call *Call) bool { return call.Remember })
+	h.ChecksReads = t.batch.request.sequence.checksReads
+	h.Noted = t.batch.noted
 	t.exchange.send(h, t.commands)
 	t.commands = nil
 }
@@ -118,13 +120,13 @@ func (t *relayTarget) takeNext() *Call {
 	x, call := t.exchange, t.sent[t.taken]
 	t.taken++
 	notQueued := "" // the first error in place of QUEUED. This node already sent QUEUED to the client, so EXEC has to report it
-	for range call.Queue {
+	for range call.Queued() {
 		reply, _ := x.take(false)
 		notQueued = cmp.Or(notQueued, output.ErrorText(reply))
 	}
 	reply, isRefusal := x.take(t.taken == len(t.sent))
 	call.takeTimes(x.result.Times[min(t.times, len(x.result.Times)):], true)
-	t.times += len(call.Queue) + 1
+	t.times += call.Queued() + 1
 	switch {
 	case isRefusal:
 		call.refuse(errs.SlotMoving)

@@ -31,10 +31,7 @@ func relayedCommands(calls []*Call, ticket logitem.Ticket) relay.Commands {
 		if call.kind == transactionKind && i > 0 {
 			commands = append(commands, beginTransaction)
 		}
-		commands = slices.Grow(commands, len(call.Queue)+1)
-		for j := range call.Queue {
-			commands = append(commands, call.Queue[j].Args)
-		}
+		commands = appendQueued(slices.Grow(commands, len(call.Queue)+1), call)
 		if call.token != nil {
 			commands = append(commands, [][]byte{[]byte(relayedToken), call.token.Token[:]})
 		}
@@ -48,6 +45,21 @@ func relayedCommands(calls []*Call, ticket logitem.Ticket) relay.Commands {
 			commands = append(commands, [][]byte{[]byte(relayedPart), call.part.append(nil)})
 		}
 		commands = append(commands, call.attemptArgs())
+	}
+	return commands
+}
+
+// appendQueued appends the commands of a transaction, without its EXEC.
+func appendQueued(commands relay.Commands, call *Call) relay.Commands {
+	for i := range call.Queue {
+		q := &call.Queue[i]
+		if q.kind == transactionKind { // in a bundle
+			commands = appendQueued(append(commands, beginTransaction), q)
+		}
+		if q.arrival.IsSet() {
+			commands = append(commands, [][]byte{[]byte(relayedArrival), q.arrival.Append(nil)})
+		}
+		commands = append(commands, q.Args)
 	}
 	return commands
 }
@@ -90,6 +102,12 @@ func (p *Preamble) Read(args [][]byte) (belongs, valid bool) {
 		return false, true
 	}
 	return true, true
+}
+
+// CompleteQueued is like Complete, but for a command in the part of a bundle.
+func (p *Preamble) CompleteQueued(call *Call) {
+	call.arrival = p.arrival
+	p.arrival = logitem.Arrival{}
 }
 
 // Complete applies the preamble to the call that a command has ended, and prepares it for the next call. It reports whether it was valid.

@@ -37,6 +37,7 @@ type Request struct {
 	ctx        context.Context // for the round's proposals and queries; nil if there are none
 	waiters    sync.WaitGroup  // goroutines that wait for the proposals
 	retries    retries
+	sequence   sequence
 	reading    readBuffers
 }
 
@@ -170,6 +171,11 @@ func (r *Request) send() {
 		b.target.send()
 	}
 	r.inFlight = true
+	r.holdPushesIfCached()
+}
+
+// holdPushesIfCached keeps pushed messages from coming between the replies to writes, if the client may cache those replies.
+func (r *Request) holdPushesIfCached() {
 	if c := r.client; r.receiver != nil && r.writes > 0 && (len(r.calls) > 1 || r.calls[0].has(queues)) && c.caches(r.Last().Remember) {
 		c.pushes.held = true
 	}
@@ -204,8 +210,12 @@ func (r *Request) advance() (mustSend bool) {
 			return false
 		case call.state == waiting && (r.client.refusal != refusal || r.client.Delays.Abandoned()): // the plan is out of date
 			return false
+		case !r.sequence.mayFollow(call):
+			return false
 		case call.batch.target.advance(call):
 			return true
+		default:
+			r.sequence.noteRead(call)
 		}
 	}
 	return false
@@ -274,6 +284,7 @@ func (r *Request) Clear() {
 	r.window = 0
 	r.clusterMap = nil
 	r.retries = retries{}
+	r.sequence = sequence{}
 	r.client.pushes.held = false
 	for _, b := range r.batches[:cap(r.batches)] {
 		if b != nil {

@@ -84,10 +84,13 @@ func (r *Request) giveUp(group int) {
 		r.retries.expired = append(r.retries.expired, group)
 	}
 	needsLeader := r.client.ReadLevel(false).Kind >= consistency.Linearizable
+	// In cluster mode a call does not depend on those of other slots, although the group has refused it along with them.
+	first := &r.calls[r.next]
+	onlySlot := r.client.Options.Clustered && r.receiver != nil && (first.Failure == errs.SlotMoving || first.Failure == errs.KeysHeld)
 	for i := r.next; i < len(r.calls); i++ {
 		call := &r.calls[i]
 		refused := call.state == retrying && call.Failure != ""
-		affected := call.group == group || r.receiver == nil
+		affected := (call.group == group && (!onlySlot || call.slot == first.slot)) || r.receiver == nil
 		if !refused || !affected {
 			continue
 		}

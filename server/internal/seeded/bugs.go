@@ -16,6 +16,12 @@ const (
 	RepeatUncertain = "repeat-uncertain"
 	// AssumePresent: a leader lets an element go to the blocked clients of a node that has not answered its question.
 	AssumePresent = "assume-present"
+	// UnorderedPipelines: the commands of a plain connection go to all their groups at once, as in cluster mode.
+	UnorderedPipelines = "unordered-pipelines"
+	// UncheckedReads: pipelined reads go on to another group, even if the previous group has shown them a newer state.
+	UncheckedReads = "unchecked-reads"
+	// FlushByGroup: each group runs the flush of a plain connection by itself.
+	FlushByGroup = "flush-by-group"
 	// ZoneBlind: the planner does not learn the zones of the nodes.
 	ZoneBlind = "zone-blind"
 	// LeaveTogether: a node that waits until it is safe to stop ignores that another node is leaving.

@@ -26,6 +26,7 @@ func (r *runner) borrows(s *Step) bool { return s.Groups[0] == r.machine.Group()
 // lend sends this group's loan, and reports whether it must wait for changes.
 func (r *runner) lend(s *Step) (waits bool) {
 	l := r.makeLoan(s)
+	r.noteIfLarge(&l)
 	r.send(s.Groups[0], l.append(nil))
 	return l.returned
 }

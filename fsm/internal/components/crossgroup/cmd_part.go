@@ -13,8 +13,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/components/transactions"
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/state"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
@@ -68,6 +70,14 @@ func (p *parsed) parseArgs(args [][]byte) (err error) {
 // isAlone reports whether the part has no other participants.
 func (p *parsed) isAlone() bool { return len(p.head.Groups) == 1 }
 
+// level returns the feature level that the part needs.
+func (p *parsed) level() uint64 {
+	if p.head.Bundle || p.head.Slots != nil {
+		return call.LevelDefaults
+	}
+	return call.LevelProduction
+}
+
 func checkPart(m *machine.Machine, args [][]byte) error {
 	var p parsed
 	if err := p.parseArgs(args); err != nil {
@@ -79,7 +89,7 @@ func checkPart(m *machine.Machine, args [][]byte) error {
 // check returns an error unless the part can run in a group.
 func (p *parsed) check(m *machine.Machine, group int) error {
 	h := &p.head
-	if !slices.Contains(h.Groups, group) {
+	if !slices.Contains(h.Groups, group) || (h.Slots != nil && len(p.commands) != 1) {
 		return agreement.ErrFormat
 	}
 	if len(h.Once.Token) > 0 {
@@ -104,7 +114,7 @@ func (p *parsed) check(m *machine.Machine, group int) error {
 }
 
 func (p *parsed) checkCommands(m *machine.Machine) error {
-	if !p.isAlone() {
+	if !p.isIndependent() {
 		return transactions.CheckCommands(m, p.commands)
 	}
 	for _, item := range p.commands {
@@ -124,7 +134,7 @@ func (p *parsed) checkCommands(m *machine.Machine) error {
 	return nil
 }
 
-// MayWait reports whether an item may be a command of a part without other participants: it is a client's command, or wraps some.
+// MayWait reports whether an item may be a command of a bundle, or of a part without other participants: it is a client's command, or wraps some.
 func MayWait(spec *command.Spec) bool {
 	h := machine.ItemHooksOf(spec)
 	return !spec.Is(command.Internal) || (spec.Name != namePart && (h.Items != nil || h.Guarded != nil))
@@ -167,7 +177,7 @@ func partCommand(ctx *machine.Context) {
 	m, st := ctx.Machine, ctx.State
 	s := sectionOf(st)
 	p := &part{item: bigcopy.Clone(ctx.Waiting.Item)}
-	if st.Level < call.LevelProduction || p.parse(p.item) != nil { // a data group reaches the level later than group 0 does
+	if p.parse(p.item) != nil || st.Level < p.level() { // a data group reaches the level later than group 0 does
 		machine.RefuseSlot(ctx.Out)
 		return
 	}
@@ -177,7 +187,7 @@ func partCommand(ctx *machine.Context) {
 	}
 	holds, served := p.holds(m)
 	ctx.Spend(call.WorkStore * int64(len(holds)))
-	if !served || s.isDraining(st.Ownership, holds) {
+	if !served || s.isDraining(st.Ownership, holds) || p.readsTooMuch(m, holds) {
 		machine.RefuseSlot(ctx.Out)
 		return
 	}
@@ -213,13 +223,30 @@ func (s *section) isDraining(o *ownership.State, holds []agreement.Hold) bool {
 	if o.Stage != ownership.Leaving || o.Outgoing.Number != s.draining {
 		return false
 	}
-	return slices.ContainsFunc(holds, func(h agreement.Hold) bool { return o.Outgoing.Slots.Has(int(h.Slot)) })
+	return holdsAnyOf(holds, &o.Outgoing.Slots)
+}
+
+func holdsAnyOf(holds []agreement.Hold, set *slots.Set) bool {
+	return slices.ContainsFunc(holds, func(h agreement.Hold) bool { return h.Slot < command.Slots && set.Has(int(h.Slot)) })
+}
+
+// holdOutsideSlots returns the hold on state.OtherDatabases or state.Messages. Only a transaction with other participants keeps commands from
+// using them. A part that is alone merely waits for that. Otherwise each command that waits would make the next one wait, without end.
+func (p *parsed) holdOutsideSlots(what uint16) agreement.Hold {
+	h := agreement.Hold{Slot: what, Keys: [][]byte{{}}}
+	if !p.isAlone() {
+		h.Use = agreement.Writes
+	}
+	return h
 }
 
 // holds returns what the part must hold, and whether the group serves all that until the part has run.
-func (p *parsed) holds(m *machine.Machine) (_ []agreement.Hold, served bool) {
+func (p *parsed) holds(m *machine.Machine) (holds []agreement.Hold, served bool) {
+	if p.head.Slots != nil {
+		return p.holdsOnAllKeys(m)
+	}
 	st := m.State()
-	var uses []machine.KeyUse
+	uses := make([]machine.KeyUse, 0, len(p.commands))
 	f := machine.Footprint{State: st, Writing: true, Unheld: true, Collect: func(u machine.KeyUse) { uses = append(uses, u) }}
 	transactions.AddWatched(&f, p.watched)
 	if p.keepsToken(m) {
@@ -240,7 +267,14 @@ func (p *parsed) holds(m *machine.Machine) (_ []agreement.Hold, served bool) {
 	if f.Refused || slices.ContainsFunc(uses, frozen) {
 		return nil, false
 	}
-	return holdsFor(uses), true
+	holds = holdsFor(uses)
+	if f.OtherDatabases && st.Level >= call.LevelDefaults {
+		holds = append(holds, p.holdOutsideSlots(state.OtherDatabases))
+	}
+	if f.Publishes && m.Group() == 0 && p.isIndependent() && st.Level >= call.LevelDefaults {
+		holds = append(holds, p.holdOutsideSlots(state.Messages))
+	}
+	return holds, true
 }
 
 func useOf(u *machine.KeyUse) (use agreement.Use) {
@@ -261,6 +295,7 @@ func holdsFor(uses []machine.KeyUse) (holds []agreement.Hold) {
 		}
 		return cmp.Or(cmp.Compare(useOf(&a), useOf(&b)), bytes.Compare(a.Key, b.Key))
 	})
+	holds = make([]agreement.Hold, 0, len(uses))
 	keys := make([][]byte, 0, len(uses)) // all holds share it
 	for len(uses) > 0 {
 		h := agreement.Hold{Slot: uses[0].Slot, Use: useOf(&uses[0])}

@@ -8,8 +8,8 @@
 //     groups may wait for messages (claim.go, borrow.go).
 //  4. The node that has the Waiter passes the replies on. The other nodes discard them, unless the part has a ticket (ticket.go).
 //
-// A part that is alone, without other participants, is how ordinary items wait for a held key. cut.go and settle.go are for
-// backups.
+// A part that is alone, without other participants, is how ordinary items wait for a held key. Parts also carry the commands
+// of a pipeline (bundle.go), and commands on all keys (allkeys.go). cut.go and settle.go are for backups.
 package crossgroup
 
 import (
@@ -98,11 +98,9 @@ func (c *CrossGroup) drain(a ownership.Attempt) (drained bool) {
 	s, now := c.section(), c.machine.State().Clock
 	drained, stuck := true, false
 	for t := range s.queue.Pending() {
-		for i := range t.Holds {
-			if a.Slots.Has(int(t.Holds[i].Slot)) {
-				drained = false
-				stuck = stuck || t.IsStuck(now)
-			}
+		if holdsAnyOf(t.Holds, &a.Slots) {
+			drained = false
+			stuck = stuck || t.IsStuck(now)
 		}
 	}
 	s.draining = 0

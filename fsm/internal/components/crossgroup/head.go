@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/agreement"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -19,6 +20,25 @@ type Head struct {
 	Pops   bool   // the only command is a blocking pop (pops.go)
 	Once   Once
 	Ticket logitem.Ticket // set if the part is relayed, or pops (ticket.go)
+
+	// The remaining fields need call.LevelDefaults.
+
+	Bundle    bool       // the commands are those of a pipeline (bundle.go)
+	Publishes bool       // with Bundle: the part of group 0 has PUBLISH
+	Slots     *slots.Set // if not nil, the only command uses all keys, and the group must own exactly these slots (allkeys.go)
+}
+
+// The bits of the number that says what kind of part a head describes.
+const (
+	kindPops = 1 << iota
+	kindBundle
+	kindPublishes
+	kindAllKeys
+	knownKinds = 1<<iota - 1
+)
+
+func (h *Head) kind() int64 {
+	return kindPops*numberOf(h.Pops) | kindBundle*numberOf(h.Bundle) | kindPublishes*numberOf(h.Publishes) | kindAllKeys*numberOf(h.Slots != nil)
 }
 
 // Once is what a part needs to know about the RAFT ONCE token of its transaction.
@@ -57,11 +77,14 @@ const Elsewhere = "ELSEWHERE"
 // Append appends the encoding of the head to dst. docs/internals/formats/cross-group.md describes it.
 func (h *Head) Append(dst []byte) []byte {
 	dst = appendInts(h.ID.Append(dst), h.Groups)
-	dst = appendNumbers(dst, h.Grace, numberOf(h.RESP3), numberOf(h.Pops), int64(len(h.Steps)))
+	dst = appendNumbers(dst, h.Grace, numberOf(h.RESP3), h.kind(), int64(len(h.Steps)))
 	for i := range h.Steps {
 		s := &h.Steps[i]
 		dst = appendNumbers(dst, int64(s.Command), int64(s.Kind))
 		dst = appendInts(appendInts(dst, s.Groups), s.Keys)
+	}
+	if h.Slots != nil {
+		dst = wire.AppendBytes(dst, h.Slots.String())
 	}
 	dst = wire.AppendBytes(dst, h.Once.Token)
 	if len(h.Once.Token) > 0 {
@@ -81,9 +104,18 @@ func ReadHead(b []byte) (h Head, err error) {
 	h.Groups = readInts(&r)
 	h.Grace = min(readInt(&r), agreement.MaxGrace)
 	h.RESP3 = readInt(&r) != 0
-	h.Pops = readInt(&r) != 0
+	kind := readInt(&r)
+	h.Pops = kind&kindPops != 0
+	h.Bundle = kind&kindBundle != 0
+	h.Publishes = kind&kindPublishes != 0
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		h.Steps = append(h.Steps, Step{Command: int(readInt(&r)), Kind: StepKind(r.Byte()), Groups: readInts(&r), Keys: readInts(&r)})
+	}
+	if kind&kindAllKeys != 0 {
+		h.Slots = new(slots.Set)
+		if h.Slots.UnmarshalText(r.Bytes()) != nil {
+			return h, agreement.ErrFormat
+		}
 	}
 	h.Once.Token = r.Bytes()
 	if len(h.Once.Token) > 0 {
@@ -96,6 +128,10 @@ func ReadHead(b []byte) (h Head, err error) {
 	}
 	validID := h.ID.Serial != 0 && h.ID.Serial < 1<<62
 	if !r.Done() || !validID || len(h.Groups) == 0 || !isSet(h.Groups) || !slices.IsSorted(h.Groups) {
+		return h, agreement.ErrFormat
+	}
+	mixesKinds := (h.Bundle || h.Slots != nil) && (h.Pops || len(h.Steps) > 0 || len(h.Once.Token) > 0)
+	if kind > knownKinds || mixesKinds || (h.Publishes && h.Groups[0] != 0) {
 		return h, agreement.ErrFormat
 	}
 	return h, nil

@@ -41,7 +41,7 @@ func (h host) Check(t *agreement.Transaction) bool {
 	st := h.machine.State()
 	p := h.section().parts[t.ID]
 	p.clock = st.Clock
-	if !p.isAlone() {
+	if !p.isIndependent() {
 		h.feed.TransactionPlaced(changefeed.Transaction(t.ID))
 	}
 	return transactions.StillUnchanged(st, p.watched) && !p.tokenIsUsed(h.machine)
@@ -54,10 +54,13 @@ func (h host) Run(t *agreement.Transaction) agreement.Progress {
 	}
 	m := h.machine
 	r := runner{host: h, transaction: t, part: h.section().parts[t.ID], now: m.State().Clock}
-	if h.holdsBackFlushes && r.part.flushes(m) {
+	if h.holdsBack(r.part) {
 		return agreement.Paused
 	}
-	if !r.part.isAlone() {
+	if r.awaitsWrites() {
+		return agreement.Waiting
+	}
+	if !r.part.isIndependent() {
 		h.feed.BeginPart(changefeed.Transaction(t.ID))
 	}
 	progress := r.run()
@@ -87,7 +90,7 @@ func (h host) End(t *agreement.Transaction, how agreement.Ending) {
 	default:
 		outcome = Ran
 	}
-	if outcome == Ran && len(t.Groups) > 1 {
+	if outcome == Ran && !p.isIndependent() {
 		h.feed.PartEnded(changefeed.Transaction(t.ID), t.Groups)
 	}
 	p.keepOutcome(h.tickets, outcome)
@@ -141,13 +144,16 @@ func (r *runner) run() agreement.Progress {
 		p.budget = m.State().LongItemWork(len(p.item))
 	}
 	for p.next < len(p.commands) {
-		if p.waiting && !r.hasMessages(p.head.step(p.next)) {
+		if (p.waiting && !r.hasMessages(p.head.step(p.next))) || r.awaitsTurnToLend() {
 			m.EndUnit()
 			return agreement.Waiting
 		}
 		r.runCommand()
-		if p.isAlone() && p.next < len(p.commands) { // its commands are independent items
+		if p.isIndependent() && p.next < len(p.commands) {
 			m.EndUnit()
+			if p.head.Bundle {
+				m.BetweenItems()
+			}
 			p.budget = m.State().LongItemWork(len(p.item))
 			if r.mustPause() {
 				return agreement.Paused
@@ -155,6 +161,7 @@ func (r *runner) run() agreement.Progress {
 		}
 	}
 	m.EndUnit()
+	r.confirmWrites()
 	if len(p.head.Once.Token) > 0 {
 		return r.recordReplies()
 	}
@@ -186,16 +193,16 @@ func (r *runner) send(group int, data []byte) {
 
 // runCommand runs the next command, or the next phase of it, with the limits that the part was proposed with.
 //
-// A part that spans groups runs at the time at which it was placed. Its keys have not been deleted since, even if they have expired. So
-// whatever its checks and claims have found still holds.
+// A part of a transaction that spans groups runs at the time at which it was placed. Its keys have not been deleted since, even if they
+// have expired. So whatever its checks and claims have found still holds.
 func (r *runner) runCommand() {
 	m, p := r.machine, r.part
 	st, entry := m.State(), m.Entry()
 	r.ran = true
-	if !p.isAlone() {
+	if !p.isIndependent() {
 		st.Clock = p.clock
 	}
-	st.Holds = othersHolds{r.section(), r.transaction}
+	st.Holds = othersHolds{r.section(), r.transaction, p.head.Slots != nil}
 	entry.Author = p.author
 	entry.Growth = headroom.Growth{Limit: p.limit, TokenLimit: p.tokenLimit}
 	entry.Shortage = p.shortage
@@ -255,6 +262,10 @@ func (r *runner) complete(out reply.Sink) {
 		machine.RefuseSlot(out)
 	case s == nil && p.cancelled:
 		out.Error(Cancelled)
+	case r.hasFurtherSlots():
+		out.Error(SlotsArrived)
+	case p.head.Bundle:
+		r.machine.RunDated(p.commands[p.next], func() { r.apply(p.commands[p.next], out) })
 	case s == nil:
 		r.apply(p.commands[p.next], out)
 	case s.Kind == Split:
@@ -304,7 +315,8 @@ func (r *runner) withoutLimits(run func()) {
 // othersHolds are the holds that concern the commands of a running transaction: those on the keys that it does not hold itself.
 type othersHolds struct {
 	*section
-	running *agreement.Transaction
+	running      *agreement.Transaction
+	keepsToSlots bool // it is a command on all keys, which uses no slot that it does not hold
 }
 
 // HoldsKey implements state.Holds.
@@ -314,5 +326,5 @@ func (o othersHolds) HoldsKey(slot uint16, key []byte, write bool) bool {
 
 // HoldsSlot implements state.Holds.
 func (o othersHolds) HoldsSlot(slot uint16) bool {
-	return !o.running.HasSlot(slot) && o.section.HoldsSlot(slot)
+	return !o.keepsToSlots && !o.running.HasSlot(slot) && o.section.HoldsSlot(slot)
 }

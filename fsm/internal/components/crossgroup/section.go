@@ -45,7 +45,7 @@ type part struct {
 	budget    int64  // the work that its commands may still do
 	next      int    // the index of the next command
 	waiting   bool   // that command has sent its messages, and waits for those of other groups
-	claim     []byte // this group's claim, while a claimed command waits
+	claim     []byte // while that command waits: this group's claim, or the size of its loan if that is large (turns.go)
 	recorded  []byte // with a token: the replies so far, as once.Recorder encodes them
 	tooLong   bool   // with a token: the replies are too long to keep
 	refused   bool   // with a token: the only command has failed in a way that leaves the token unused
@@ -91,7 +91,8 @@ func (s *section) HoldsSlot(slot uint16) bool { return s.queue.HoldsSlot(slot) }
 // Pins implements state.Holds.
 func (s *section) Pins(slot uint16, key []byte) bool {
 	for t, use := range s.queue.Holders(slot, key) {
-		if s.parts[t.ID].started || (use&agreement.Watches != 0 && t.IsPlaced()) {
+		p := s.parts[t.ID]
+		if (p.started && !p.head.Bundle) || (use&agreement.Watches != 0 && t.IsPlaced()) {
 			return true
 		}
 	}

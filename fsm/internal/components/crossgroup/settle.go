@@ -11,7 +11,8 @@ import (
 // A transaction that is pending in a consistent cut (cut.go) may have run in only some of its groups. Settling does what the cluster would have
 // done if it had been restarted from the cut without any client:
 //
-//  1. Parts without other participants are dropped, unless they have begun to run. Nobody has been answered for them.
+//  1. Parts without other participants are dropped, unless they have begun to run. Nobody has been answered for them. The same goes for a
+//     command on all keys that no group has run.
 //  2. All messages are delivered, until the groups have nothing more to say.
 //  3. A transaction that still waits for a group without a part is closed on that group's behalf, and step 2 is repeated.
 //
@@ -32,7 +33,10 @@ func (u *Unsettled) Holds(key []byte) bool {
 	return slices.ContainsFunc(u.parts[slot], func(p *agreement.Part) bool { return p.HasKey(slot, key) })
 }
 
-func (p *part) isDropped() bool { return p.isAlone() && !p.started }
+// isDropped reports whether settling drops the part, whatever the other groups have done.
+func (p *part) isDropped() bool {
+	return (p.isAlone() && !p.started) || (p.head.Slots != nil && p.cancelled)
+}
 
 // Unsettled returns the transactions that Settle may run.
 func (c *CrossGroup) Unsettled() *Unsettled {
@@ -45,6 +49,9 @@ func (c *CrossGroup) Unsettled() *Unsettled {
 			continue
 		}
 		u.Groups = append(u.Groups, t.Groups...)
+		if p := s.parts[t.ID]; p.head.Slots != nil && !p.flushes(c.machine) { // it needs no keys, because nobody gets its reply
+			continue
+		}
 		for i := range t.Holds {
 			u.parts[t.Holds[i].Slot] = append(u.parts[t.Holds[i].Slot], &t.Part)
 		}
@@ -61,7 +68,13 @@ func Settle(machines []*machine.Machine) (broken int) {
 	for i, m := range machines {
 		cut[i] = Of(m)
 		broken -= int(cut[i].section().broken)
-		cut[i].dropPartsThatAreAlone()
+	}
+	for _, c := range cut {
+		c.section().pause = pause{}
+		cut.withdrawUnanswered(c)
+	}
+	for _, c := range cut {
+		c.applyNow()
 	}
 	for cut.exchange() || cut.closeAbsent() { // until neither has anything to do
 	}
@@ -80,15 +93,17 @@ func (cut settlement) find(group int) *CrossGroup {
 	return nil
 }
 
-func (c *CrossGroup) dropPartsThatAreAlone() {
+// withdrawUnanswered is step 1 for one group. The parts end in its next entry.
+func (cut settlement) withdrawUnanswered(c *CrossGroup) {
 	s := c.section()
-	s.pause = pause{}
 	for t := range s.queue.Pending() {
-		if s.parts[t.ID].isDropped() {
+		mayHaveRun := func(other *CrossGroup) bool {
+			return slices.Contains(t.Groups, other.machine.Group()) && other.section().queue.Find(t.ID) == nil
+		}
+		if p := s.parts[t.ID]; p.isDropped() || (p.head.Slots != nil && !slices.ContainsFunc(cut, mayHaveRun)) {
 			s.queue.Withdraw(t)
 		}
 	}
-	c.applyNow()
 }
 
 // applyNow applies items without letting time pass, and then as many entries as the parts need to run.
@@ -142,6 +157,15 @@ func (cut settlement) closeAbsent() (ended bool) {
 // HoldBackFlushes keeps the machine from running a flush that has waited for held keys. It is for a machine that belongs to no node, and is
 // brought to the state just before such a flush.
 func (c *CrossGroup) HoldBackFlushes() { c.holdsBackFlushes = true }
+
+// holdsBack reports whether a part is a flush that must not run. A flush of all groups is cancelled too, so that settling drops it.
+func (c *CrossGroup) holdsBack(p *part) bool {
+	if !c.holdsBackFlushes || !p.flushes(c.machine) {
+		return false
+	}
+	p.cancelled = p.cancelled || p.head.Slots != nil
+	return true
+}
 
 func (p *part) flushes(m *machine.Machine) bool {
 	return slices.ContainsFunc(p.commands, func(item []byte) bool {

@@ -195,5 +195,7 @@ func TestSuite(t *testing.T) {
 		if got := crossgroup.Of(l.Machine()).Status(); got.Pending != 0 || got.Broken != 1 {
 			t.Fatalf("the status is %+v", got)
 		}
+
+		checkOrder(t, p)
 	})
 }

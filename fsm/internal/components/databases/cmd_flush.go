@@ -56,7 +56,7 @@ func flush(ctx *machine.Context, name string, from, to int) {
 		from = 1
 	}
 	if from == 0 && st.Guarded {
-		ctx.Machine.ChangeOwnership(func(o *ownership.State) { o.Flush() }) // the stage is not Given, or the command would have been refused
+		ctx.Machine.ChangeOwnership(func(o *ownership.State) { o.Flush() }) // the stage is not Given; see mustKeepDatabase0
 	}
 	if from == 0 && !namesSlots && st.HasAllKeys() { // as in Redis. For a sharded cluster, see search.DropIndexes
 		search.DropAll(st)
@@ -82,7 +82,7 @@ func flush(ctx *machine.Context, name string, from, to int) {
 
 // mustKeepDatabase0 reports whether the wanted slots must be emptied key by key, because database 0 cannot be replaced as a whole.
 func mustKeepDatabase0(st *state.State, wanted slots.Set, namesSlots bool) bool {
-	if st.KeysIn(st.Ownership.Owned.Minus(wanted)) > 0 {
+	if st.KeysIn(st.Ownership.Owned.Minus(wanted)) > 0 || st.Ownership.Stage == ownership.Given {
 		return true
 	}
 	return namesSlots && !st.Guarded && search.HasIndexes(st) // FLUSHDB would delete the indexes of replicas
@@ -102,8 +102,9 @@ const flushSlotsKeys = 20_000
 // keys of other slots: during a move, and for CLUSTER FLUSHSLOT.
 func flushSlots(ctx *machine.Context, wanted slots.Set) (done slots.Set) {
 	deleted := 0
+	mustFinish := ctx.Access.Nested && ctx.State.Level >= call.LevelDefaults // other groups may have run their parts of the flush
 	for slot := range wanted.Intersect(ctx.State.Ownership.Writable()).Slots() {
-		if deleted >= ctx.Machine.DeletionsPerEntry(flushSlotsKeys) {
+		if deleted >= ctx.Machine.DeletionsPerEntry(flushSlotsKeys) && !mustFinish {
 			break
 		}
 		deleted += clearSlot(ctx, 0, slot)
