@@ -45,6 +45,8 @@ type Event struct {
 	// Seq counts the requests of a connection that sends without waiting for replies, starting at 1. The commands of a transaction or
 	// script have the same number. It is 0 on other connections.
 	Seq int `json:"seq,omitempty"`
+	// BySlot is set if the connection keeps its order only among the commands of one slot, as in cluster mode.
+	BySlot bool `json:"by_slot,omitempty"`
 }
 
 // Verb is the command's name.

@@ -29,7 +29,7 @@ func (o *operation) follow(earlier *operation) {
 // checkAcrossKeys looks for a single order of the acknowledged writes and linearizable reads of all values. The order must agree with:
 //
 //  1. the size that each reply reports: values only grow, so a smaller size means an earlier operation;
-//  2. the order in which a connection has sent its commands on keys with the same hash tag, or on keys without a hash tag;
+//  2. the order in which a connection has sent its commands. With Event.BySlot, that holds only among keys with the same hash tag;
 //  3. atomicity: all commands of a transaction or script share one position in the order;
 //  4. real time.
 //
@@ -96,7 +96,7 @@ func rank(e *Event, size int) int {
 	return 2 * size
 }
 
-// addConnections orders the pipelined operations of each connection and hash tag.
+// addConnections orders the pipelined operations of each connection.
 func (g *orderGraph) addConnections() {
 	type scope struct {
 		conn int
@@ -105,8 +105,10 @@ func (g *orderGraph) addConnections() {
 	previous := map[scope]*operation{}
 	bySeq := func(a, b *operation) int { return cmp.Compare(a.event.Seq, b.event.Seq) }
 	for _, o := range slices.SortedFunc(maps.Values(g.pipelined), bySeq) {
-		_, tag, _ := strings.Cut(o.event.key(), "{")
-		s := scope{o.event.Conn, tag}
+		s := scope{conn: o.event.Conn}
+		if o.event.BySlot {
+			_, s.tag, _ = strings.Cut(o.event.key(), "{")
+		}
 		o.follow(previous[s])
 		previous[s] = o
 	}

@@ -57,7 +57,9 @@ func TestOrderAcrossKeys(t *testing.T) {
 		{"between the writes", pipeline, "", "", "2/1 2-8 L A > 1", "2/2 2-8 L B > nil", ""},
 		{"swapped", pipeline, "", "", "2/1 2-8 L B > 1", "2/2 2-8 L A > nil", "cycle"},
 		{"swapped in a slot", pipeline, "{x}", "{x}", "2/1 2-8 L B > 1", "2/2 2-8 L A > nil", "cycle"},
-		{"swapped in two slots", pipeline, "{x}", "{y}", "2/1 2-8 L B > 1", "2/2 2-8 L A > nil", ""},
+		{"swapped in two slots", pipeline, "{x}", "{y}", "2/1 2-8 L B > 1", "2/2 2-8 L A > nil", "cycle"},
+		{"swapped in cluster mode", pipeline, "{x}", "{y}", "2/1 2-8 L B > 1", "2/2 2-8 L A > nil", ""},
+		{"swapped in a slot in cluster mode", pipeline, "{x}", "{x}", "2/1 2-8 L B > 1", "2/2 2-8 L A > nil", "cycle"},
 		{"swapped for two readers", pipeline, "", "", "2/0 2-3 L B > 1", "3/0 4-5 L A > nil", "had returned"},
 		{"concurrent readers", pipeline, "", "", "2/0 2-5 L B > 1", "3/0 4-5 L A > nil", ""},
 		{"stale reader", pipeline, "", "", "2/0 2-3 L B > 1", "3/0 4-5 stale GET A > nil", ""},
@@ -68,6 +70,9 @@ func TestOrderAcrossKeys(t *testing.T) {
 		expand := strings.NewReplacer("A", a, "B", b, "L", "linearizable GET").Replace
 		h := pipelines([]string{expand("1/1 1-9 stale INCR A > 1"), expand(c.place + " 1-9 stale INCR B > 1"),
 			expand(c.first), expand(c.second)})
+		for e := range h.Events() {
+			e.BySlot = strings.HasSuffix(c.name, "in cluster mode")
+		}
 		wantViolation(t, c.name, h.Check(map[string]string{a: "1", b: "1"}, false), c.fault)
 	}
 }

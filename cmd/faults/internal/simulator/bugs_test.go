@@ -47,6 +47,9 @@ var seededBugs = []struct {
 	{"early-check", []string{"appends", "bank"}},
 	{"unkept-replies", []string{"appends", "bank"}},
 	{"assume-present", []string{"queue", "kill"}},
+	{"unordered-pipelines", []string{"pipelines", "appends"}},
+	{"unchecked-reads", []string{"pipelines", "appends"}},
+	{"flush-by-group", nil},
 	{"leave-together", []string{"terminate"}},
 }
 

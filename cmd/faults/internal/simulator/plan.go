@@ -134,6 +134,9 @@ func (p *Plan) chooseWorkloads(c chooser) {
 			p.Workloads = append(p.Workloads, w.name)
 		}
 	}
+	if p.hasWorkload("flushes") { // it would delete the keys of the others
+		p.Workloads = []string{"digests", "flushes", "moves"}
+	}
 	p.Pace = pick(c, 16, 24, 32, 48) * (2 + len(p.Workloads)) / 6
 	p.NoExpiry = c.chance(35) && p.Clocks != minorityClocks
 	if p.hasWorkload("bucket") {

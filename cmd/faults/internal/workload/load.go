@@ -75,6 +75,7 @@ const (
 	sameTokensLevel = 12 // all copies remove a token at the same entry
 	crossGroupLevel = 12 // transactions across groups
 	typesLevel      = 12 // the module types other than JSON and Bloom filters
+	orderLevel      = 13 // the pipelines and flushes of plain connections keep their order across groups
 )
 
 // needsLevel returns errLevel if the cluster started below a feature level.

@@ -18,6 +18,8 @@ type Moves struct {
 	Reshape bool
 	// LargeSlots means that some slots are too large to be moved in a single log item.
 	LargeSlots bool
+	// Flushed means that the run flushes database 0, so that no keys are stored at the start.
+	Flushed bool
 
 	digests  map[int]string // digests of the slots with keys, at the start
 	operator *operator
@@ -86,6 +88,21 @@ func staticTypesPrefix(n int) string { return newerPrefix + "{" + testbed.Static
 // Prepare implements Workload. It stores the static keys, and records the digests of their slots while group 0 still owns all slots. Then
 // it shards the cluster, unless that is to happen amid the faults.
 func (m *Moves) Prepare(l *Load) error {
+	if !m.Flushed {
+		if err := m.storeStatic(l); err != nil {
+			return err
+		}
+	}
+	if m.Reshape {
+		return nil
+	}
+	if _, err := l.cluster.Ask("RAFT", "SPREAD"); err != nil {
+		return err
+	}
+	return l.cluster.Settle()
+}
+
+func (m *Moves) storeStatic(l *Load) error {
 	c := l.cluster
 	for n := range testbed.StaticTags {
 		elements := 3 + n
@@ -108,13 +125,7 @@ func (m *Moves) Prepare(l *Load) error {
 	if err == nil && len(m.digests) < testbed.StaticTags {
 		err = fmt.Errorf("%d slots have keys, want %d", len(m.digests), testbed.StaticTags)
 	}
-	if err != nil || m.Reshape {
-		return err
-	}
-	if _, err := c.Ask("RAFT", "SPREAD"); err != nil {
-		return err
-	}
-	return c.Settle()
+	return err
 }
 
 // Check implements Workload. It compares the groups with each other, with the cluster map, and with the digests from the start. It waits

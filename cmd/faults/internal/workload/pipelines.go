@@ -116,7 +116,7 @@ func (s *sharedConn) do(client *worker, pipeline []request) {
 
 	s.mu.Lock()
 	e := history.Event{Client: client.id, Conn: s.conn.number, Seq: s.sent, Node: s.conn.node, Level: s.conn.level,
-		Called: time.Since(s.h.Began)}
+		Called: time.Since(s.h.Began), BySlot: s.conn.redirects || client.load.level < orderLevel}
 	previous := s.lastRead
 	s.sent, s.lastRead = s.sent+len(pipeline), read
 	s.conn.SetDeadline(time.Now().Add(s.timeout))
