@@ -93,6 +93,7 @@ func getCommand(ctx *call.Context) {
 		return
 	}
 	p := newPrefix(ctx.Args[2], o.fuzzy)
+	p.anyCase = ctx.State.Level >= call.LevelDefaults
 	if len(p.folded) > maxPrefixCharacters {
 		ctx.Out.Error(errPrefixCharacters)
 		return

@@ -34,3 +34,13 @@ func TestReplicasGetZeroScores(t *testing.T) {
 		FT.SUGADD d a 0 INCR PAYLOAD p → ft.sugadd d a 2.5 PAYLOAD p
 		FT.SUGADD d b 0 → MULTI; ft.sugadd d b 1; ft.sugadd d b -1 INCR; EXEC`)
 }
+
+// TestExactMatchRanksFirst: below level 13, as in Redis, it does not if it begins with a capital letter.
+func TestExactMatchRanksFirst(t *testing.T) {
+	for level, want := range map[uint64]string{call.LevelDefaults - 1: `"Yorkshire"`, call.LevelDefaults: `"York"`} {
+		l := machinetest.NewLogAt(t, level)
+		l.Says(":1", "FT.SUGADD d York 1")
+		l.Says(":2", "FT.SUGADD d Yorkshire 100")
+		l.Says(want, "FT.SUGGET d York MAX 1")
+	}
+}

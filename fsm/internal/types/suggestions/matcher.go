@@ -7,6 +7,7 @@ type prefix struct {
 	folded   []rune
 	bytes    int   // the size of the argument
 	maxEdits uint8 // 0, or 1 for a fuzzy search
+	anyCase  bool  // a suggestion that differs from the prefix only in case counts as typed in full
 }
 
 func newPrefix(arg []byte, fuzzy bool) prefix {

@@ -95,7 +95,8 @@ func (s *search) visit(n *node, m matcher) {
 // offer adds the suggestion of the current node to the ranking, if it is good enough.
 func (s *search) offer(n *node, edits uint8) {
 	score := n.score
-	if s.isFullMatch(s.text) {
+	isExact := edits == 0 && len(s.text) == len(s.folded)
+	if s.isFullMatch(s.text) || (isExact && s.anyCase) {
 		score = fullMatchScore
 	}
 	score = s.rank(score, edits, len(s.text))
