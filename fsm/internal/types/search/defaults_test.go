@@ -81,6 +81,28 @@ func TestVariants(t *testing.T) {
 	l.Says("*0", "FT.SPELLCHECK i οδος")
 }
 
+// TestMistypedField: below level 13, a condition on a field that the index lacks matches nothing in dialect 1, and its negation everything.
+func TestMistypedField(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLogAt(t, call.LevelDefaults-1)
+	l.Says("OK", "FT.CREATE i SCHEMA t TEXT status TAG")
+	l.Says(":2", "HSET k t word status deleted")
+	cases := []struct{ line, before, after string }{
+		{"FT.SEARCH i -@staus:{deleted}", ":1", "Unknown field"},
+		{"FT.AGGREGATE i @status:deleted", ":0", "Expected a TEXT field"},
+		{"FT.SEARCH i * FILTER n 1 2", ":0", "Unknown field"},
+		{"FT.SEARCH i word INFIELDS 1 text DIALECT 2", ":0", "`text` is not a TEXT field"},
+		{"FT.SEARCH i word INFIELDS 1 t", ":1", ":1"},
+	}
+	for _, c := range cases {
+		l.Says(c.before, c.line)
+	}
+	l.Apply(nil, fsm.SetLevel(call.LevelDefaults))
+	for _, c := range cases {
+		l.Says(c.after, c.line)
+	}
+}
+
 // TestPhrasesAcrossLines compares random phrases with a model: a document matches with its line breaks, or without them.
 func TestPhrasesAcrossLines(t *testing.T) {
 	t.Parallel()

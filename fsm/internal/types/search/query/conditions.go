@@ -35,11 +35,14 @@ func (p *parser) condition() *Node {
 	return n
 }
 
-// anyField returns the field with the given name, or nil. An unknown field is an error, except in dialect 1.
+// checksFields reports whether a condition on an unknown field, or on a field of another kind, is an error. Otherwise it matches nothing.
+func (p *parser) checksFields() bool { return !p.dialect1 || p.options.CheckFields }
+
+// anyField returns the field with the given name, or nil. An unknown field is an error if checksFields.
 func (p *parser) anyField(name token) *schema.Field {
 	p.meter.Spend(int64(len(p.query.def.Fields)/4) * int64(1+len(name.text)/64))
 	f, ok := p.query.def.Field(p.unescape(name.text))
-	if !ok && !p.dialect1 {
+	if !ok && p.checksFields() {
 		p.failAt(name, errUnknownField)
 	}
 	return f
@@ -50,7 +53,7 @@ func (p *parser) field(name token, k schema.Kind) *schema.Field {
 	if f := p.anyField(name); f == nil || f.Kind == k {
 		return f
 	}
-	if !p.dialect1 {
+	if p.checksFields() {
 		p.failAt(name, errFieldKind.With(k))
 	}
 	return nil

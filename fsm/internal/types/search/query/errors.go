@@ -6,6 +6,7 @@ import "github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 const (
 	errSyntax         schema.Error = "Syntax error"
 	errNoRelation     schema.Error = "Syntax error: Expecting a geoshape predicate"
+	errInFields       schema.Error = "INFIELDS: `%.100s` is not a TEXT field of the index"
 	errUnknownField   schema.Error = "Unknown field"
 	errFieldKind      schema.Error = "Expected a %s field"
 	errNoIndexMissing schema.Error = "'ismissing' requires defining the field with 'INDEXMISSING'"

@@ -64,6 +64,7 @@ func Parse(input []byte, def *schema.Definition, o Options, m module.Meter) (*Qu
 		}
 	}
 	if len(o.InFields) > 0 {
+		p.checkInFields()
 		p.narrow(o.InFields)
 	}
 	q.Root = p.root()
@@ -76,6 +77,20 @@ func Parse(input []byte, def *schema.Definition, o Options, m module.Meter) (*Qu
 		return nil, p.err
 	}
 	return q, nil
+}
+
+// checkInFields fails unless the option INFIELDS names only TEXT fields.
+func (p *parser) checkInFields() {
+	if !p.options.CheckFields {
+		return
+	}
+	for _, name := range p.options.InFields {
+		p.meter.Spend(1 + int64(len(p.query.def.Fields)/4)*int64(1+len(name)/64))
+		if f, ok := p.query.def.Field(name); !ok || f.Kind != schema.Text {
+			p.fail(errInFields.With(name))
+			return
+		}
+	}
 }
 
 func (p *parser) root() *Node {

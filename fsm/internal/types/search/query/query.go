@@ -43,7 +43,9 @@ type Options struct {
 	Basic bool
 	// Variants adds what feature level 13 finds: phrases across line breaks, both forms of a final sigma, and synonyms of several words.
 	Variants bool
-	Patterns PatternLimits
+	// CheckFields makes an unknown field, or one of the wrong kind, an error in dialect 1 and in InFields too. It needs feature level 13.
+	CheckFields bool
+	Patterns    PatternLimits
 }
 
 // PatternLimits limit the patterns of a query. The zero value limits nothing.

@@ -40,6 +40,7 @@ type Target struct {
 func (t Target) parse(text []byte, o query.Options, m module.Meter) (*query.Query, error) {
 	o.Basic = !t.Settings.production()
 	o.Variants = t.Settings.Level >= call.LevelDefaults
+	o.CheckFields = t.Settings.Level >= call.LevelDefaults
 	o.Patterns = t.Patterns
 	return query.Parse(text, t.Index.Definition(), o, m)
 }
