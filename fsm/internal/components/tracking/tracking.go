@@ -61,7 +61,7 @@ func (t *Tracking) Hooks() machine.Hooks {
 		Replacing:        func(*state.State) { t.flushed(nil) },
 		Writes: &machine.WriteHooks{
 			Idle:       func() bool { return t.tracker == nil },
-			KeyChanged: t.keyChanged,
+			KeyChanged: t.keyAndLinksChanged,
 		},
 	}
 }

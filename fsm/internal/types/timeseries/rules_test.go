@@ -192,9 +192,13 @@ func TestWritesToDestinationsAreAnnounced(t *testing.T) {
 		tracker := &machinetest.RecordingTracker{Keys: map[string]bool{}}
 		l.M.Track(tracker)
 		do(l, "TS.ADD {s} 21 1")
-		if l.M.Marked(&w) || tracker.Keys["{s}d"] {
+		if l.M.Marked(&w) {
 			t.Error("a sample of the open bucket counts as a change of the destination")
 		}
+		if !tracker.Keys["{s}d"] {
+			t.Error("clients keep a stale result of LATEST")
+		}
+		clear(tracker.Keys)
 		got := l.RecordMessages(0)
 		do(l, line)
 		if !l.M.Marked(&w) || !tracker.Keys["{s}d"] || !slices.Equal(*got, events) {
