@@ -19,6 +19,7 @@ type workloadKind struct {
 // "appends" must follow "backups" and "bucket".
 func workloads() []workloadKind {
 	hasLevelOnce := func(p *Plan) bool { return p.Level >= fsm.LevelOnce }
+	hasLevelDefaults := func(p *Plan) bool { return p.Level >= fsm.LevelDefaults }
 	return []workloadKind{
 		{"feed", 25, hasLevelOnce, (*world).newFeed},
 		{"registers", 100, nil, plain(new(workload.Registers))},
@@ -26,6 +27,8 @@ func workloads() []workloadKind {
 		{"searches", 35, hasLevelOnce, plain(new(workload.Searches))},
 		{"queue", 40, nil, plain(new(workload.Queue))},
 		{"pubsub", 35, nil, plain(new(workload.PubSub))},
+		{"messages", 30, hasLevelDefaults, plain(new(workload.Messages))},
+		{"caches", 25, hasLevelDefaults, plain(new(workload.Caches))},
 		{"tokens", 35, hasLevelOnce, plain(new(workload.Tokens))},
 		{"expiring-tokens", 60, func(p *Plan) bool { return !p.hasWorkload("tokens") }, plain(new(workload.ExpiringTokens))},
 		{"large", 4, func(p *Plan) bool { return hasLevelOnce(p) && !p.hasWorkload("feed") }, plain(new(workload.Large))},
