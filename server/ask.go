@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/health"
 	"github.com/redraftdb/redraft/server/internal/info"
 	"github.com/redraftdb/redraft/server/internal/leaders"
+	"github.com/redraftdb/redraft/server/internal/remote"
 	"github.com/redraftdb/redraft/server/internal/survey"
 )
 
@@ -63,6 +64,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return s.families.info.History.Answer()
 		case leaders.AskClusterMode:
 			return leaders.YesOrNo(s.node.ClusterMode != nil), nil
+		case remote.Ask:
+			return s.groups.AnswerMessages(ctx, rest)
 		case groups.AskUnready:
 			return leaders.YesOrNo(!s.node.ServesClients()), nil
 		case groups.AskPresent:

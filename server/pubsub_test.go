@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
@@ -140,8 +141,8 @@ func TestSubscribeOnFollower(t *testing.T) {
 	})
 }
 
-// TestOldMessagesAreNotDelivered: a node must not deliver messages and events of entries that were in its log when it started.
-// While it is loading, clients cannot subscribe.
+// TestOldMessagesAreNotDelivered: a node must not deliver messages and events of the entries that it applies to catch up. While it is
+// loading, clients cannot subscribe. It must deliver all later ones, even if a leader has replaced the end of the log that it started with.
 func TestOldMessagesAreNotDelivered(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
@@ -152,12 +153,14 @@ func TestOldMessagesAreNotDelivered(t *testing.T) {
 		last := n.applied() + 5
 		n.cluster.changeStatus(func(s *Status) { s.LastIndex = last })
 		n.srv.Attach(n.cluster)
+		c.send("psubscribe *")
+		n.replay(logitem.Append(nil, 0, bytes.Fields([]byte("publish c old"))))
+		n.replay(logitem.Append(nil, 0, bytes.Fields([]byte("set old v"))))
 		n.srv.Ready()
-		c.expect("psubscribe *", "[psubscribe * :1]")
+		c.expectReplies("[psubscribe * :1]")
 		p := n.dial()
-		for i := range 7 { // the first five seem to be from before the start
-			p.do(fmt.Sprintf("publish c %d", i+1))
-		}
+		p.do("publish c 6") // its index is below the last one at the start
+		p.do("publish c 7")
 		p.expect("set k v", "+OK")
 		c.expectReplies("[pmessage * c 6]", "[pmessage * c 7]", "[pmessage * __keyspace@0__:k set]", "[pmessage * __keyevent@0__:set k]")
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/internal/access"
 	"github.com/redraftdb/redraft/server/internal/certs"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/groups"
@@ -77,7 +78,9 @@ type Options struct {
 	// Network takes the place of TCP for all listeners, and for MIGRATE and REPLICAOF; nil means the system's TCP stack. With a Network the
 	// server does not use epoll.
 	Network Network
-	// Disk is used to modify the files of the change feed. The zero value uses the real file system.
+	// Dir is the data directory, in which the server records the newest users; empty if there is none.
+	Dir string
+	// Disk is used to modify that record, and the files of the change feed. The zero value uses the real file system.
 	Disk fileutil.Disk
 	// Fatal receives the first panic in any of the server's goroutines, as a *panics.Error. By then the server has disconnected its
 	// clients. The server must still be closed, but Fatal must not wait for Close. If Fatal is nil, a panic crashes the process.
@@ -147,7 +150,8 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s.wireFamilies()
-	s.node.Machine.ObserveAccess(s.sessions.AccessChanged)
+	s.node.Machine.ObserveAccess(s.usersChanged)
+	s.groups.OnUsers = s.sessions.AccessChanged
 	s.node.Machine.OnClusterMap(func(m *clustermap.Map) {
 		s.families.cluster.Jobs.Update(m)
 		s.groups.MapApplied(m)
@@ -170,6 +174,7 @@ func (s *Server) prepareNode() {
 	s.prepareShutdown()
 	s.listeners = listen.NewSetOn(s.options.Network, s.acceptFrom)
 	node.Stats.Started = time.Now()
+	node.KnownUsers = access.Open(s.options.Disk, s.options.Dir, node.Log)
 	node.Hub = pubsub.NewHub(node.Log)
 	node.Peers = peers.New(node.Hub, node.Log)
 	node.Peers.Fatal = node.Fatal
@@ -233,7 +238,9 @@ func (s *Server) Attach(c Cluster) {
 	s.node.Incarnation = st.Incarnation
 	s.groups.Root.TellAfter(st.LastIndex)
 	s.groups.Controller.Store(s.groups.NewController(c, s.leaders.AnyClusterMode))
+	s.node.KnownUsers.SetCluster(st.ClusterID)
 	s.node.Attach(c)
+	s.node.Go(func() { s.node.KnownUsers.Run(s.node.Ctx, st.ClusterID, s.node.NewestUsers) })
 	s.node.Go(func() { s.groups.Controller.Load().Run(s.node.Ctx) })
 	s.node.Go(s.groups.Root.DeliverMessages)
 	s.node.Go(func() { s.node.Peers.Run(s.node.Ctx, peerCluster{c, st.NodeID}) })
@@ -248,7 +255,11 @@ func (s *Server) Ready() {
 	s.node.Stats.MachineAtReset.Store(&machine)
 	s.limits.update()             // the replicated limits are known now
 	s.node.Peers.RefreshMembers() // and so are the members, if this node has just joined
+	applied, _ := s.node.Machine.Applied()
+	s.groups.Root.TellAfter(applied) // a new leader may have replaced the last entries that the node had at its start
 	s.node.Ready.Store(true)
+	s.node.KnownUsers.Changed(s.node.Access().Users)
+	s.node.Go(s.groups.FetchMessages)
 	close(s.node.Start.CaughtUp)
 	s.groups.WakeController()
 	s.sentinel.nodeReady()

@@ -96,6 +96,8 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 			g.DropOrphanedWaiters()
 			g.WatchReplicas()
 		}
+		s.groups.CheckContact(s.sessions.EndDoubted)
+		s.groups.TidyMessages()
 		s.announcer.announcePort()
 		s.replicaFeed.KeepAlive(now)
 		s.node.Peers.RefreshMembers()

@@ -92,6 +92,14 @@ func comparableText(node *core.Node, users *acl.Users) string {
 	return strings.ReplaceAll(acl.Notation{Table: node.Commands.Specs, Level: level}.Text(users), " sanitize-payload ", " ")
 }
 
+// usersChanged is called under the lock of group 0's machine when its users have changed.
+func (s *Server) usersChanged(earlier, current *fsm.Access) {
+	s.node.KnownUsers.Changed(current.Users)
+	if s.node.NewestUsers() == current { // otherwise the node is replaying changes that its clients have already been checked against
+		s.sessions.AccessChanged(earlier, current)
+	}
+}
+
 // ListUsers returns the users in the node's machine, as ACL LIST shows them.
 func ListUsers(s *Server) (lines []string) {
 	for _, u := range s.node.Machine.Access().Users.All() {

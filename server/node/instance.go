@@ -146,6 +146,7 @@ func (in *instance) build(events *event.Journal) (err error) {
 		Machine:       in.machine,
 		Config:        o.Config,
 		Network:       o.Network,
+		Dir:           o.Config.Get("dir"),
 		Disk:          o.Disk,
 		Log:           in.log,
 		LogLevel:      given.LogLevel,

@@ -14,7 +14,7 @@ func Observer(filter fsm.EventFilter, hasSubscribers func() bool, publish func(f
 		return nil
 	}
 	return func(class fsm.EventClass, event string, db int, key []byte) {
-		if !hasSubscribers() || !filter.Has(class) {
+		if !filter.Has(class) || !hasSubscribers() {
 			return
 		}
 		name := []byte(event)

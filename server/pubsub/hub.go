@@ -35,6 +35,9 @@ type Hub struct {
 	topics   [Kinds]map[string]*topic
 	patterns list.List    // of *topic, in the order of their first subscriptions
 	cutOff   [Kinds]entry // for each kind, the last entry that disconnected its subscribers; see cutOffKind
+
+	grown  chan struct{} // see Interest; nil if it has not been called since the last channel was closed
+	listed [Kinds]bool   // an Interest that was returned with grown lists the names of the kind
 }
 
 // topic is a channel, pattern or shard channel that has subscribers.
@@ -72,6 +75,7 @@ func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string, confirm func()) {
 			h.topics[kind] = map[string]*topic{}
 		}
 		h.topics[kind][name] = t
+		h.topicAdded(kind)
 		if kind == Pattern {
 			t.element = h.patterns.PushBack(t)
 		}
@@ -262,13 +266,32 @@ func (h *Hub) cutOffKind(budget *push.Budget, kind Kind, why string, channel []b
 	h.disconnect(kind)
 }
 
-// DisconnectAll disconnects all subscribers, because this node has missed some messages. It is called with the machine's lock held.
+// DisconnectAll disconnects all subscribers, because this node has missed some messages. It may be called with a machine's lock held.
 func (h *Hub) DisconnectAll() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for kind := range Kinds {
 		h.disconnect(kind)
 	}
+}
+
+// DisconnectExcept is like DisconnectAll, but ignores the subscriptions to the shard channels for which isServed returns true. It reports
+// whether it has disconnected anybody.
+func (h *Hub) DisconnectExcept(isServed func(shardChannel string) bool) (found bool) {
+	for _, name := range h.Names(ShardChannel) {
+		if isServed(name) {
+			continue
+		}
+		for _, s := range h.subscribersOf(ShardChannel, name) {
+			s.client.Disconnect()
+			found = true
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.disconnect(Channel)
+	h.disconnect(Pattern)
+	return found || len(h.topics[Channel]) > 0 || len(h.topics[Pattern]) > 0
 }
 
 // disconnect disconnects the subscribers of a kind. The caller holds the Hub's lock.

@@ -38,7 +38,7 @@ func (s *Subscriber) isIn(a Audience) bool {
 	return a&Plain != 0
 }
 
-// Client is the connection of a subscriber. The methods are called with the mutex of the Hub locked, and must not block.
+// Client is the connection of a subscriber. The methods may be called with the mutex of the Hub locked, and must not block.
 type Client interface {
 	Push(m *push.Message)
 	// Disconnect closes the connection. It may be called several times.

@@ -80,6 +80,11 @@ func (t *Tracker) Remove() {
 	defer t.switching.Unlock()
 	t.trackers = slices.DeleteFunc(t.trackers, func(other *Tracker) bool { return other == t })
 	t.machine.Track(nil)
+	t.InvalidateAll()
+}
+
+// InvalidateAll tells all clients that any key may have changed.
+func (t *Table) InvalidateAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.invalidateAll()
@@ -218,13 +223,17 @@ func (t *Table) add(key []byte, id uint64) {
 	}
 	if known && len(ids) == cap(ids) { // remove clients that are gone before the list grows
 		before := len(ids)
-		ids = slices.DeleteFunc(ids, func(id uint64) bool { return t.cfg.Session(id) == nil })
+		ids = slices.DeleteFunc(ids, t.isGone)
 		t.items -= before - len(ids)
 		at, _ = slices.BinarySearch(ids, id)
 	}
 	t.keys[bigcopy.String(key)] = slices.Insert(ids, at, id)
 	t.items++
 }
+
+// isGone reports whether a client has disconnected. A client that another node relays has no session here, and is known only to the Table.
+// The caller holds the mutex.
+func (t *Table) isGone(id uint64) bool { return t.clients[id] == nil && t.cfg.Session(id) == nil }
 
 // SetMaxKeys sets tracking-table-max-keys; 0 means no limit.
 func (t *Table) SetMaxKeys(n int) {

@@ -184,3 +184,19 @@ func TestBudget(t *testing.T) {
 		t.Errorf("the client got %q", got)
 	}
 }
+
+// TestRelayedReaders: clients of other nodes have no session here. They must not count as gone when more clients read their key.
+func TestRelayedReaders(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	relayed := []*testSession{{id: 11}, {id: 12}, {id: 13}}
+	for _, s := range relayed {
+		f.read(f.Enable(s, Options{}, nil), "x")
+	}
+	f.change(1, "x")
+	for _, s := range relayed {
+		if got := s.take(); got != "*1 $1 x" {
+			t.Errorf("client %d got %q", s.id, got)
+		}
+	}
+}

@@ -1,26 +1,52 @@
 package core
 
 import (
+	"slices"
+
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// Access returns the ACL users against which clients are checked. Normally these are the machine's users. Before Ready, the users from the
-// configuration apply instead if the machine has not received any users from a snapshot or the log yet, or if only the configuration
-// requires a password.
+// Access returns the ACL users against which clients are checked. Normally these are the NewestUsers. Before Ready, the users from the
+// configuration apply instead if the node has not received any users from a snapshot or the log yet, or if only the configuration requires
+// a password.
 func (n *Node) Access() *fsm.Access {
 	ready := n.Ready.Load() // read first: if it is true, the machine has the cluster's users
 	a := n.Machine.Access()
 	if ready {
 		return a
 	}
+	a = n.KnownUsers.Newest(a)
 	onlyConfigNeedsAuth := a.Index != 0 && needsNoAuth(a) && !needsNoAuth(n.Start.ConfiguredAccess)
 	if a.Index == 0 || onlyConfigNeedsAuth {
 		return n.Start.ConfiguredAccess
 	}
 	return a
+}
+
+// NewestUsers returns the newest users that this node has applied. Before Ready, the machine may not have got back to them yet.
+func (n *Node) NewestUsers() *fsm.Access {
+	if n.Ready.Load() {
+		return n.Machine.Access()
+	}
+	return n.KnownUsers.Newest(n.Machine.Access())
+}
+
+// IsConfigured reports whether the configuration with which this node was started has a user of the same name as u, with the same
+// passwords and at least the same rights.
+func (n *Node) IsConfigured(u *acl.User) bool {
+	configured := n.Start.ConfiguredAccess.Users.Named(u.Name())
+	if configured == nil || !samePasswords(configured, u) {
+		return false
+	}
+	return configured.Unrestricted() || configured.SameRights(u)
+}
+
+func samePasswords(a, b *acl.User) bool {
+	isMissing := func(hash string) bool { return !slices.Contains(b.Passwords(), hash) }
+	return a.NoPass() == b.NoPass() && len(a.Passwords()) == len(b.Passwords()) && !slices.ContainsFunc(a.Passwords(), isMissing)
 }
 
 func needsNoAuth(a *fsm.Access) bool { return a.Users.Named(acl.Default).NeedsNoAuth() }

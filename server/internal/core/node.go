@@ -9,6 +9,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/access"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/procmem"
 	"github.com/redraftdb/redraft/server/pubsub"
@@ -38,6 +39,7 @@ type Node struct {
 	Ready       atomic.Bool // the node has caught up with its cluster since its start
 	Removed     atomic.Bool // the node was removed from the cluster
 	Start       Start
+	KnownUsers  *access.Record             // the newest users that this node has applied, even before a restart
 	attached    atomic.Pointer[attachment] // see Attach and Cluster
 
 	Ctx      context.Context // ends when the server closes

@@ -2,7 +2,6 @@ package groups
 
 import (
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -74,53 +73,4 @@ func (g *Copy) vacate() (done bool) {
 func (g *Copy) resume() {
 	g.Use.Closed.Store(false)
 	g.source.reset()
-}
-
-// A messageSource decides whether subscribers get the messages of an entry from this node's copy of a data group, or through group 0. A
-// node that leaves the group gets them both ways for a while. It switches at the first entry that group 0 delivers before the copy does.
-type messageSource struct {
-	mu         sync.Mutex
-	lastOwn    uint64 // the index of the last entry whose messages came from the copy
-	passedFrom uint64 // the index of the first entry whose messages came through group 0; 0 if there is none
-}
-
-// takesOwn reports whether to deliver a message that the copy itself produces while applying the entry at index.
-func (m *messageSource) takesOwn(index uint64) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.passedFrom != 0 && index >= m.passedFrom {
-		return false
-	}
-	m.lastOwn = max(m.lastOwn, index)
-	return true
-}
-
-// takesPassed reports whether to deliver a message of the entry at index that comes through group 0, while the node is leaving the group or
-// after it has left.
-func (m *messageSource) takesPassed(index uint64) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.passedFrom == 0 && index > m.lastOwn {
-		m.passedFrom = index
-	}
-	return m.passedFrom != 0 && index >= m.passedFrom
-}
-
-func (m *messageSource) reset() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.passedFrom = 0
-}
-
-// takesPassed reports whether the subscribers of this node get a message that comes from a data group through group 0. A node that stays in
-// the group accepts only the messages that its own copy skipped, which are those up to groupMessages.told.
-func (s *Set) takesPassed(p fsm.Publication) bool {
-	hosted := s.Hosted(p.From)
-	if hosted == nil {
-		former, _ := s.formerSources.Load(p.From)
-		return former == nil || former.(*messageSource).takesPassed(p.Index)
-	}
-	mapped := s.node.ClusterMap().Group(p.From)
-	stays := mapped != nil && slices.Contains(mapped.Members, s.node.ID)
-	return p.Index <= hosted.told.Load() || (!stays && hosted.source.takesPassed(p.Index))
 }

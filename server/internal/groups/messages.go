@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/remote"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/push"
 	"github.com/redraftdb/redraft/server/tracking"
@@ -19,8 +21,8 @@ import (
 // This file delivers the messages of each group to the subscribers of this node.
 //
 // PUBLISH is an entry of group 0, which all nodes apply. A data group has messages too: from SPUBLISH, from PUBLISH in a transaction or a
-// script, and from keyspace events. Each member delivers them when it applies the entry. If other nodes have subscribers, the leader also
-// passes the messages on through group 0. It does so at most once, so those subscribers may miss messages when the leader fails.
+// script, and from keyspace events. Each member delivers them when it applies the entry. The other nodes fetch them from a member
+// (fetching.go).
 
 // groupMessages is the state with which a copy delivers messages.
 type groupMessages struct {
@@ -28,8 +30,24 @@ type groupMessages struct {
 	tracker *tracking.Tracker
 	told    atomic.Uint64 // the messages of entries after this index are delivered
 	covered atomic.Uint64 // the value of Set.Delivered at the start of the last successful AwaitMessages
-	passing passQueue
-	source  *messageSource
+	ledUpTo atomic.Uint64 // see watchLeadership
+	contact contact
+	entry   entryMessages
+	backlog *remote.Backlog // nil for group 0
+	cursor  *remote.Cursor  // nil until startMessages
+	// lastState is the state in which the copy has stopped reporting messages; nil until then.
+	lastState atomic.Pointer[remote.State]
+
+	passing passQueue      // passon.go
+	source  *messageSource // passon.go
+}
+
+// entryMessages records what happens to the messages of a data group's current entry.
+type entryMessages struct {
+	mu        sync.Mutex // reads cause events too, and run side by side
+	index     uint64
+	delivered bool // to the subscribers of this node
+	kept      bool // for other nodes
 }
 
 // connectMessages makes the machine report messages and changed keys. It delivers no messages until TellAfter is called.
@@ -38,15 +56,49 @@ func (g *Copy) connectMessages() {
 	g.tracker = g.node.Tracking.Add(g.Machine, g.Budget)
 	g.passing.wake = make(chan struct{}, 1)
 	g.source = new(messageSource)
+	g.contact.copy = g
+	if g.Number != core.RootGroup {
+		g.backlog = remote.NewBacklog(backlogCopy{g})
+		g.Machine.ObserveAccess(g.usersChanged)
+	}
 	g.TellAfter(math.MaxUint64)
 	g.Machine.Deliver(g.publish)
 	g.Machine.Restored(g.restored)
 }
 
-// disconnectMessages undoes connectMessages.
+// startMessages makes the copy of a data group deliver and keep the messages of its next entries.
+func (g *Copy) startMessages() {
+	source := g.set.fetching.sourceOf(g.Number)
+	g.cursor = source.cursor
+	g.observeEvents()
+	g.TellAfter(0) // before the index is read, so that the copy sees every entry after it
+	applied, _ := g.Machine.Applied()
+	g.told.Store(applied)
+	if o := g.Machine.Ownership(); o.Owned.IsEmpty() && o.LastAttempt == 0 {
+		applied = 0 // a group that has never had slots has had no messages
+	}
+	g.backlog.Resume(applied)
+	source.backlog.Store(g.backlog)
+	g.cursor.AttachCopy(applied, g.node.Hub.Len() == 0 || !g.set.fetchesMessages())
+	g.node.Go(g.passMessagesOn)
+	if g.node.ClusterMode != nil {
+		g.node.Go(g.watchLeadership)
+	}
+}
+
+// disconnectMessages undoes connectMessages and startMessages.
 func (g *Copy) disconnectMessages() {
+	started := g.told.Load() != math.MaxUint64
+	sealed := g.Machine.Ownership().Sealed
+	before, _ := g.Machine.Applied()
 	g.TellAfter(math.MaxUint64)
 	g.tracker.Remove()
+	if !started || g.Number == core.RootGroup {
+		return
+	}
+	after, _ := g.Machine.Applied()
+	g.cursor.DetachCopy(before, after)
+	g.lastState.Store(&remote.State{Applied: before, Sealed: sealed, Doubtful: true})
 }
 
 // TellAfter starts delivering the messages of the entries after index.
@@ -67,43 +119,131 @@ func (g *Copy) restored() {
 			"subscriptions", n)
 	}
 	hub.DisconnectAll()
+	if g.Number == core.RootGroup {
+		return
+	}
+	g.cursor.CopyRestored()
+	g.backlog.Suspend()
+	g.node.Go(func() {
+		applied, _ := g.Machine.Applied() // waits until the machine is unlocked
+		g.backlog.Resume(applied)
+	})
 }
 
 // publish delivers a message of an entry. It returns the number of receivers, which includes those on other nodes if p.Counted is set. The
 // machine calls publish under its lock.
 func (g *Copy) publish(p fsm.Publication) (receivers int) {
-	if to := g.audience(p); to != 0 {
-		receivers = g.node.Hub.PublishTo(to, p, g.Budget)
+	var delivers bool
+	switch {
+	case p.From != 0:
+		delivers = !g.set.fetchesMessages() && g.set.takesPassed(p)
+	case g.Number == core.RootGroup:
+		delivers = true
+	default:
+		delivers = g.offer(p)
+	}
+	if delivers {
+		receivers = g.node.Hub.PublishTo(g.set.audience(p, g), p, g.Budget)
 	}
 	if p.Counted {
 		receivers += g.node.Peers.Receivers(p, g.Budget, nil)
 	}
-	if g.Number != core.RootGroup && g.node.Peers.Any() && g.Leads() {
-		g.passOn(p)
-	}
 	return receivers
 }
 
-// audience returns which subscribers of this node get a message of an entry. In cluster mode clients subscribe to the keyspace events of
-// every master, so they get only those of the groups that this node leads.
-func (g *Copy) audience(p fsm.Publication) (to pubsub.Audience) {
-	var delivers bool
-	if p.From != 0 {
-		delivers = g.set.takesPassed(p)
-	} else {
-		delivers = g.Number == core.RootGroup || g.source.takesOwn(g.Machine.Applying())
+// offer makes a message of a data group available to the nodes outside the group. It reports whether this node's own subscribers are to get
+// the message from this copy.
+func (g *Copy) offer(p fsm.Publication) (delivers bool) {
+	index := g.Machine.Applying()
+	delivers, kept := g.beginMessages(index)
+	if !g.set.fetchesMessages() {
+		if g.node.Peers.Any() && g.Leads() {
+			g.passOn(p)
+		}
+		delivers = g.source.takesOwn(index)
 	}
-	if delivers {
-		to = pubsub.Everyone
+	if kept {
+		p.Index = index
+		g.backlog.Add(p)
 	}
-	if p.Event && g.node.ClusterMode != nil && g.node.ClusterMap().IsSpread() {
-		belongsToOtherMaster := p.From != 0 || (!g.Leads() && g.set.leadsDataGroup())
-		if belongsToOtherMaster {
-			to &^= pubsub.Clustered
+	return delivers
+}
+
+// beginMessages reports whether the messages of a data group's entry are delivered by this copy, and whether they are kept for other nodes.
+// It decides that once per entry. It must be called for each entry that has messages, even if nobody wants them. An index of 0 stands for
+// a read, whose events concern only this node.
+func (g *Copy) beginMessages(index uint64) (delivered, kept bool) {
+	if index == 0 {
+		return true, false
+	}
+	e := &g.entry
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if index != e.index {
+		e.index = index
+		e.delivered = g.cursor.TakesOwn(index)
+		e.kept = g.backlog.Keeps(index, g.set.fetchesMessages() && g.hasOutsideSubscribers())
+	}
+	return e.delivered, e.kept
+}
+
+// hasOutsideSubscribers reports whether a node that is not among the stayingVoters of the group is known to have subscribers.
+func (g *Copy) hasOutsideSubscribers() bool {
+	if !g.node.Peers.Any() {
+		return false
+	}
+	mapped := g.node.ClusterMap().Group(g.Number)
+	return mapped == nil || g.node.Peers.Any(stayingVoters(mapped)...)
+}
+
+// stayingVoters returns the voters of a group that are not leaving it: the cluster map still lists them as members. The caller must not
+// change the slice.
+func stayingVoters(g *clustermap.Group) []string {
+	isLeaving := func(id string) bool { return !slices.Contains(g.Members, id) }
+	if !slices.ContainsFunc(g.Status.Voters, isLeaving) {
+		return g.Status.Voters
+	}
+	return slices.DeleteFunc(slices.Clone(g.Status.Voters), isLeaving)
+}
+
+// audience returns which subscribers of this node get a message. g is this node's copy of the message's group, or nil. In cluster mode
+// clients subscribe to the keyspace events of every master, so they get only those of the groups that this node leads.
+func (s *Set) audience(p fsm.Publication, g *Copy) pubsub.Audience {
+	if !p.Event || s.node.ClusterMode == nil || !s.node.ClusterMap().IsSpread() {
+		return pubsub.Everyone
+	}
+	if g == nil || (p.From != 0 && p.From != g.Number) {
+		return pubsub.Plain
+	}
+	isMaster := g.Leads() || g.mayHaveProposed(cmp.Or(p.Index, g.Machine.Applying()))
+	if !isMaster && s.leadsDataGroup() {
+		return pubsub.Plain
+	}
+	return pubsub.Everyone
+}
+
+// watchLeadership keeps ledUpTo at the highest index that this node may have proposed as the group's leader, until it drops the copy. A
+// leader may apply its last entries after it has stepped down, while its successor has applied them as a follower. Without ledUpTo, neither
+// would count as the master of their keyspace events.
+func (g *Copy) watchLeadership() {
+	for c := g.node.Cluster(); c != nil; {
+		changed := c.LeaderChanged(g.Number)
+		switch {
+		case g.Leads():
+			g.ledUpTo.Store(math.MaxUint64)
+		case g.ledUpTo.Load() == math.MaxUint64:
+			g.ledUpTo.Store(c.Status(g.Number).LastIndex)
+		}
+		select {
+		case <-changed:
+		case <-g.Ctx.Done():
+			return
 		}
 	}
-	return to
 }
+
+// mayHaveProposed reports whether this node may have led the group when the entry at index was proposed.
+func (g *Copy) mayHaveProposed(index uint64) bool { return index != 0 && index <= g.ledUpTo.Load() }
 
 // leadsDataGroup reports whether this node leads a group other than group 0.
 func (s *Set) leadsDataGroup() bool {
@@ -127,125 +267,23 @@ func (s *Set) ApplyEvents(value string) error {
 
 // observeEvents makes the machine report the keyspace events that notify-keyspace-events selects.
 func (g *Copy) observeEvents() {
-	wanted := func() bool { return g.node.Hub.Len() > 0 || (g.Number != core.RootGroup && g.node.Peers.Any()) }
 	g.Machine.Observe(func(value string, ok bool) fsm.Observer {
 		if !ok {
 			value = *g.set.ownEvents.Load()
 		}
 		f, _ := fsm.ParseEvents(value) // both values have been validated
-		return pubsub.Observer(f, wanted, func(p fsm.Publication) { g.publish(p) })
+		return pubsub.Observer(f, g.wantsEvents, func(p fsm.Publication) { g.publish(p) })
 	})
 }
 
-// passBytes is how many bytes of messages of a group may wait to be passed on. Further messages are dropped.
-const passBytes = 32 << 20
-
-// A passQueue holds the messages that are waiting to be passed on through group 0, each encoded as a log item.
-type passQueue struct {
-	wake chan struct{} // has a capacity of 1
-
-	mu      sync.Mutex
-	items   [][]byte
-	bytes   int
-	dropped int
-}
-
-// passOn queues a message for group 0, if a node that is not among stayingVoters has a subscriber for it. Subscribers in cluster mode do
-// not need keyspace events from other nodes. The leader does not know the mode of a subscriber, so it assumes that all nodes have the same
-// cluster-enabled and plain-port as it does.
-func (g *Copy) passOn(p fsm.Publication) {
-	mapped := g.node.ClusterMap().Group(g.Number)
-	mode := g.node.ClusterMode
-	isLocalEvent := p.Event && mode != nil && !mode.PlainPort
-	if mapped == nil || isLocalEvent || g.node.Peers.Receivers(p, g.Budget, stayingVoters(mapped)) == 0 {
-		return
+// wantsEvents reports whether a subscriber on any node may need the keyspace event that the machine is reporting.
+func (g *Copy) wantsEvents() bool {
+	hasSubscribers := g.node.Hub.Len() > 0
+	if g.Number == core.RootGroup {
+		return hasSubscribers
 	}
-	p.From = g.Number
-	p.Index = g.Machine.Applying()
-	if p.Index == 0 {
-		return // an event caused by a read, which concerns only this node
-	}
-	g.passing.add(fsm.PassOn(p))
-}
-
-// add appends an item, or drops it if the queue is full.
-func (q *passQueue) add(item []byte) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.bytes >= passBytes {
-		q.dropped++
-	} else {
-		q.items = append(q.items, item)
-		q.bytes += len(item)
-	}
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
-}
-
-// stayingVoters returns the voters of a group that are not leaving it: the cluster map still lists them as members. The caller must not
-// change the slice.
-func stayingVoters(g *clustermap.Group) []string {
-	isLeaving := func(id string) bool { return !slices.Contains(g.Members, id) }
-	if !slices.ContainsFunc(g.Status.Voters, isLeaving) {
-		return g.Status.Voters
-	}
-	return slices.DeleteFunc(slices.Clone(g.Status.Voters), isLeaving)
-}
-
-// take removes and returns as many queued items as fit into one proposal. dropped is how many messages were dropped since the last call.
-func (q *passQueue) take() (items [][]byte, dropped int) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	n, size := 0, 0
-	for n < len(q.items) && (n == 0 || size+len(q.items[n]) <= core.BatchBytes) {
-		size += len(q.items[n])
-		n++
-	}
-	items, dropped = q.items[:n:n], q.dropped
-	q.items = q.items[n:]
-	q.bytes -= size
-	q.dropped = 0
-	if len(q.items) == 0 {
-		q.items = nil
-	}
-	return items, dropped
-}
-
-// proposeMessages proposes the items that passQueue.take returned to group 0.
-func (g *Copy) proposeMessages(items [][]byte) (err error) {
-	ctx, cancel := context.WithTimeout(g.Ctx, g.node.Settings.RequestTimeout()+core.TimeFor(len(items[0])))
-	defer cancel()
-	if g.node.NeedsParts(len(items[0])) { // such an item is always alone
-		_, err = g.set.proposeInParts(ctx, core.RootGroup, items[0])
-	} else {
-		_, _, err = g.set.ProposeTo(ctx, core.RootGroup, items...)
-	}
-	return err
-}
-
-// passMessagesOn proposes the queued messages to group 0, in order, until the node drops the group.
-func (g *Copy) passMessagesOn() {
-	for failing := false; ; {
-		items, lost := g.passing.take()
-		if len(items) > 0 && g.proposeMessages(items) != nil {
-			lost += len(items)
-		}
-		if lost > 0 && !failing {
-			g.node.Log.Warn("subscribers at nodes that are not members of a group miss messages: group 0 does not take them in time",
-				"group", g.Number, "messages", lost)
-		}
-		if len(items) > 0 || lost > 0 {
-			failing = lost > 0
-			continue
-		}
-		select {
-		case <-g.passing.wake:
-		case <-g.Ctx.Done():
-			return
-		}
-	}
+	_, kept := g.beginMessages(g.Machine.Applying())
+	return hasSubscribers || kept || (!g.set.fetchesMessages() && g.node.Peers.Any())
 }
 
 // CoversMessages reports whether AwaitMessages has nothing to wait for.

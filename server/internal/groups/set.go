@@ -33,6 +33,8 @@ type Set struct {
 	// OnCopy is called with each new copy of a data group, before it applies anything. The function that it returns is called when the copy
 	// is withdrawn.
 	OnCopy func(*Copy) (withdrawn func())
+	// OnUsers is called under the lock of a data group's machine when that group has newer users than this node's copy of group 0.
+	OnUsers func(earlier, current *fsm.Access)
 
 	Controller    atomic.Pointer[controller.Controller] // set before core.Node.Attach
 	forwards      sync.Pool                             // of *Proposal, for HandleForward
@@ -44,12 +46,14 @@ type Set struct {
 	// Delivered counts the messages that subscribers have received while the cluster is sharded; see AwaitMessages.
 	Delivered atomic.Uint64
 	lastMap   atomic.Pointer[clustermap.Map] // see endMovedShardChannels
+	fetching  fetching
 }
 
 // NewSet returns a set whose Root has the node's machine. The node must have its context and its tracking table. Sessions use Root only
 // after AddGroup.
 func NewSet(node *core.Node) *Set {
 	s := &Set{node: node, relayedUpTo: map[int]uint64{}}
+	s.fetching.init(s)
 	s.Root = s.NewGroup(core.RootGroup, node.Machine)
 	return s
 }
@@ -92,11 +96,8 @@ func (s *Set) NewGroup(number int, m *fsm.Machine) *Copy {
 // AddGroup lets sessions run commands in a group. A data group must have caught up with its leader.
 func (s *Set) AddGroup(g *Copy) {
 	if g.Number != core.RootGroup {
-		applied, _ := g.Machine.Applied()
-		g.TellAfter(applied)
-		g.observeEvents()
+		g.startMessages()
 		g.beginTally()
-		s.node.Go(g.passMessagesOn)
 		s.node.Go(g.DeliverMessages)
 	}
 	s.mu.Lock()

@@ -28,6 +28,7 @@ type memory struct {
 // readMemory returns the current figures.
 func (rep *Reporter) readMemory(machine fsm.Stats) memory {
 	m := memory{use: machine.Memory, startup: rep.Node.Stats.MemoryAtStart, clients: rep.Node.Stats.ClientMemory.Load()}
+	m.use.Pending += rep.Groups.BacklogBytes()
 	m.used = m.startup + m.use.Used() + m.use.Pending + m.clients
 	rep.Node.Stats.Peak.Raise(m.used)
 	m.peak = rep.Node.Stats.Peak.Bytes.Load()

@@ -44,7 +44,18 @@ func (c *Client) SetWroteAt(group int, index uint64) {
 
 // ReadLevel returns the consistency level of the client's reads: the level that it chose, or the default. On a leader the default is
 // linearizable. It stays at least linearizable after the node loses the leadership, because the client does not notice that change.
+//
+// A user whose rights are in doubt reads at least at the level linearizable, which confirms the rights too.
 func (c *Client) ReadLevel(leads bool) consistency.Level {
+	l := c.chosenLevel(leads)
+	if l.Kind < consistency.Linearizable && c.router.groups.Doubts(c.Rights.Rules) {
+		return consistency.Level{Kind: consistency.Linearizable}
+	}
+	return l
+}
+
+// chosenLevel is like ReadLevel, but does not look at the user.
+func (c *Client) chosenLevel(leads bool) consistency.Level {
 	o := &c.Options
 	o.Led = o.Led || leads
 	if o.Level.Kind != consistency.Default {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/internal/access"
 	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/credentials"
@@ -32,6 +33,7 @@ type authentication struct {
 	// changesUsers is set while the session changes ACL users. Host.AccessChanged then skips the session, so that a client that deletes its
 	// own user still gets the reply.
 	changesUsers atomic.Bool
+	grants       access.Grants
 }
 
 // forgetUser switches the session back to the default user, as before AUTH. The session then counts as authenticated as long as that user
@@ -110,9 +112,9 @@ func (a *authentication) isAuthenticated() bool {
 // adoptClusterUser replaces a user from the configuration with the cluster's user of the same name, once the node knows the cluster's
 // users. The caller checks the password again.
 func (a *authentication) adoptClusterUser() {
-	access := a.node.Access()
-	u := access.Users.Named(a.client.Rights.User)
-	knowsClusterUsers := access != a.node.Start.ConfiguredAccess
+	current := a.node.Access()
+	u := current.Users.Named(a.client.Rights.User)
+	knowsClusterUsers := current != a.node.Start.ConfiguredAccess
 	if u != nil && knowsClusterUsers && a.status.shown.Load().configuredUser {
 		a.client.Rights.Generation = u.Generation()
 		a.status.show(func(p *profile) { p.userGeneration, p.configuredUser = u.Generation(), false })
@@ -122,9 +124,9 @@ func (a *authentication) adoptClusterUser() {
 // currentUser returns the session's user as this node knows it now, or nil if it was deleted. If the users have changed, it first executes
 // the pending request, which was authorized under the old rules.
 func (a *authentication) currentUser() *acl.User {
-	if access := a.node.Access(); access != a.client.Rights.Access {
+	if current := a.node.Access(); current != a.client.Rights.Access {
 		a.flushPending()
-		a.client.Rights.Update(access)
+		a.client.Rights.Update(current)
 	}
 	return a.client.Rights.Rules
 }

@@ -142,7 +142,7 @@ func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
 	}
 	u := s.node.Machine.Access().Users.Named(s.client.Rights.User)
 	s.life.closing = s.life.closing || u == nil || u.Generation() != s.client.Rights.Generation
-	s.reviewSubscriptions() // AccessChanged skipped this session
+	s.reviewStreams() // AccessChanged skipped this session
 	if problem != "" {
 		out.Error(problem)
 		return

@@ -164,6 +164,8 @@ func (s *session) login(user, password, commandName []byte) bool {
 	ok := s.auth.login(user, password)
 	if !ok {
 		s.denied(stats.Denial{Reason: "auth", Object: string(commandName), User: string(user)})
+		return false
 	}
-	return ok
+	s.reviewStreams() // they must not outlast the rights with which they began
+	return true
 }

@@ -87,7 +87,7 @@ func subscribeTo(kind pubsub.Kind) handler {
 			out.Error(errs.DenyBlocking("SSUBSCRIBE"))
 			return
 		}
-		s.subs.awaitPublished()
+		s.subs.awaitPublished(s.host.groups)
 		if !s.batch.inExec && s.node.Machine.Dialect().Scripts.SubscribeNeedsMemory &&
 			s.host.groups.LacksRoomFor(s.node.Hub.Size()+argBytes(args)) {
 			out.Error(errs.OOM)
@@ -99,7 +99,6 @@ func subscribeTo(kind pubsub.Kind) handler {
 		}
 		s.subs.changed = true
 		s.subs.subscriber.UpdateMode()
-		s.reviewSubscriptions()
 	}
 }
 

@@ -34,6 +34,7 @@ func gates(clusterGates ...gate) []gate {
 		{check: subscriberGate},
 		{check: removedGate},
 		{check: startGate},
+		{check: doubtGate},
 		{check: sizeGate, eachCall: true}, // it depends on replicated state, which a starting node may not have applied yet
 	}, clusterGates, []gate{
 		{check: spreadGate, eachCall: true},

@@ -70,7 +70,7 @@ func (s *session) execute(sent [][]byte) {
 		s.flushPending()
 		s.executeSilently(e, args, token)
 	case e.Route != commands.OnSession:
-		s.addCommand(e, args, token)
+		s.addGranted(e, args, token)
 	case joins == nil || !joins(s, e, args): // if joins returns true, it has already handled the command
 		s.flushPending()
 		s.runHandler(e, args, false)
@@ -108,7 +108,11 @@ func (s *session) runTimed(e *commands.Info, args [][]byte) {
 	started := time.Now()
 	waited := s.client.Waited
 	before := len(s.out.Buf)
-	s.host.rules[e.Index].run(s, args, s.out)
+	if rules := &s.host.rules[e.Index]; rules.hooks.StartsMessages {
+		s.startStream(e, args, rules.run)
+	} else {
+		rules.run(s, args, s.out)
+	}
 	s.recorder.monitored(e, s.db, args)
 	ns := int64(max(0, time.Since(started)-(s.client.Waited-waited)))
 	s.recorder.countCall(e, args, ns)
@@ -124,7 +128,7 @@ func (s *session) executeSilently(e *commands.Info, args [][]byte, t token) {
 	}
 	before := s.replyMode.silent
 	s.replyMode.silent = true
-	s.addCommand(e, args, t)
+	s.addGranted(e, args, t)
 	s.flushPending()
 	s.replyMode.silent = before
 }

@@ -152,6 +152,7 @@ func (r routed) HasGivenUp(overdue bool) bool {
 func (r routed) SetWaiting(waits bool) {
 	if waits {
 		r.s.host.blocked.Add(1)
+		r.s.reviewWait()
 	} else {
 		r.s.host.blocked.Add(-1)
 	}

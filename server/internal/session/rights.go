@@ -3,13 +3,11 @@ package session
 import (
 	"time"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
-	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
@@ -75,62 +73,17 @@ func (s *session) authorizeQueued(q *queued) {
 	}
 }
 
-// AccessChanged disconnects sessions whose user was deleted, and subscribers whose user may no longer listen to their
-// channels. It is called under the machine's lock, so the work of checking subscriptions against the new rules is limited to reviewLimit.
-// Subscribers that still need checking when that budget runs out are disconnected too.
-func (h *Host) AccessChanged(earlier, current *fsm.Access) {
-	budget := reviewLimit
-	keeps := map[*acl.User]bool{} // results of KeepsChannels for users that have changed
-	keepsChannels := func(u, was *acl.User) bool {
-		keep, known := keeps[u]
-		if !known {
-			keep = was != nil && u.KeepsChannels(was)
-			keeps[u] = keep
-		}
-		return keep
+// doubtGate refuses the commands about the node or the connection that give access to data, while the user's rights are in doubt. Commands
+// on data need no gate, because they then ask the cluster (router.Client.ReadLevel).
+func doubtGate(s *session, e *commands.Info, _ [][]byte) string {
+	if e.Route != commands.OnSession {
+		return ""
 	}
-	for _, s := range h.sessions.all() {
-		p := s.status.shown.Load()
-		u := current.Users.Named(p.user)
-		gone := u == nil || u.Generation() != p.userGeneration
-		if !gone {
-			was := earlier.Users.Named(p.user)
-			gone = was != u && !keepsChannels(u, was) && hasForbiddenChannel(s.subs.subscriber, u, &budget)
-		}
-		if gone && !p.configuredUser && !s.auth.changesUsers.Load() {
-			s.life.ended.Store(true)
-			h.node.Go(s.kill) // in the background, since a log entry is waiting
-		}
+	givesData := s.host.rules[e.Index].hooks.StartsMessages || e.Spec.Is(command.ReadOnly)
+	if givesData && s.host.groups.Doubts(s.client.Rights.Rules) {
+		return errs.NoLeader
 	}
-}
-
-// reviewLimit limits the work of comparing subscriptions with changed rules while a log entry waits. It corresponds to about two seconds.
-const reviewLimit acl.Budget = 100_000_000
-
-// hasForbiddenChannel reports whether a client has subscribed to a channel that u does not allow, or whether the budget ran out before that
-// was known.
-func hasForbiddenChannel(s *pubsub.Subscriber, u *acl.User, budget *acl.Budget) bool {
-	for kind := range pubsub.Kinds {
-		if s.Len(kind) == 0 {
-			continue
-		}
-		forbidden := func(name string) bool { return !u.AllowsChannel([]byte(name), kind == pubsub.Pattern, budget) }
-		if s.Any(kind, forbidden) {
-			return true
-		}
-	}
-	return false
-}
-
-// reviewSubscriptions closes the session if its user changed while it was subscribing, and no longer allows the subscriptions.
-// AccessChanged may have run before the subscriptions existed.
-func (s *session) reviewSubscriptions() {
-	access := s.node.Access()
-	if access == s.client.Rights.Access {
-		return
-	}
-	u, budget := access.Users.Named(s.client.Rights.User), reviewLimit // limited, because the check holds up log entries
-	s.life.closing = s.life.closing || u == nil || hasForbiddenChannel(s.subs.subscriber, u, &budget)
+	return ""
 }
 
 // denied adds a denial to ACL LOG. An empty d.Context defaults to "multi" inside a transaction, and to "toplevel" otherwise.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/pubsub"
 )
@@ -27,15 +28,17 @@ const (
 )
 
 // awaitPublished waits until this node has applied everything that was acknowledged before the current batch of commands, and the
-// session's own writes, so that a new subscriber gets no earlier messages. It waits only once per batch, unless the session has written
-// since the last wait.
-func (sub *subscriptions) awaitPublished() {
+// session's own writes, so that a new subscriber gets no earlier messages. In a sharded cluster it also waits until the node is sure to get
+// the next messages of all groups. It waits only once per batch, unless the session has written since the last wait.
+func (sub *subscriptions) awaitPublished(set *groups.Set) {
 	wroteAt := sub.client.WroteAt(core.RootGroup)
 	if sub.published && sub.publishedAfter == wroteAt {
 		return
 	}
 	sub.published = true
 	sub.publishedAfter = wroteAt
+	set.AwaitFetchers(sub.client.Deadline.Begin(publishedTimeout))
+	sub.client.Deadline.End()
 	ctx := sub.client.Deadline.Begin(min(publishedTimeout, sub.node.Settings.RequestTimeout()))
 	defer sub.client.Deadline.End()
 	for sub.node.Cluster().WaitLinearizable(ctx, core.RootGroup, false) != nil {

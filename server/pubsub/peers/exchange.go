@@ -175,11 +175,11 @@ func (e *Exchange) Receivers(m fsm.Publication, budget *push.Budget, skipIDs []s
 	return n
 }
 
-// Any reports whether a client of another node has a subscription.
-func (e *Exchange) Any() bool {
+// Any reports whether a client of another node has a subscription. It leaves out the nodes whose IDs are in skipIDs.
+func (e *Exchange) Any(skipIDs ...string) bool {
 	return slices.ContainsFunc(*e.peers.Load(), func(p *peer) bool {
 		s := p.heard.Load()
-		return s != nil && s.topics.Load() > 0
+		return s != nil && s.topics.Load() > 0 && !slices.Contains(skipIDs, p.id)
 	})
 }
 

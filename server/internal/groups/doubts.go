@@ -1,0 +1,34 @@
+package groups
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+)
+
+// Doubts reports whether this node cannot vouch for a user's rights, because the cluster may have taken them away without its knowledge.
+// That is the case from its start until it has caught up, and while it has lost contact with group 0. Such a user gets no data that the
+// cluster has not confirmed, but may still inspect and repair the node. u may be nil.
+//
+// The users that the node's own configuration defines are never in doubt. Otherwise no client with a password could read at the level
+// stale while the cluster has no leader.
+func (s *Set) Doubts(u *acl.User) bool {
+	if s.node.Ready.Load() && !s.Root.contact.lost.Load() {
+		return false
+	}
+	return u != nil && !s.node.IsConfigured(u)
+}
+
+// usersChanged is called when a data group has applied a change of the users. If group 0 lags behind on this node, it ends what the change
+// forbids now, before the group's next entries deliver data to those clients.
+func (g *Copy) usersChanged(_, current *fsm.Access) {
+	if known := g.node.Access(); g.node.Ready.Load() && current.Index > known.Index {
+		g.set.OnUsers(known, current)
+	}
+}
+
+// mayDoubt reports whether the node would doubt any user if it lost contact with group 0.
+func (s *Set) mayDoubt() bool {
+	return slices.ContainsFunc(s.node.Access().Users.All(), func(u *acl.User) bool { return !s.node.IsConfigured(u) })
+}

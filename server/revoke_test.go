@@ -1,0 +1,109 @@
+package server
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+// TestLostRightsEndCommands: a command that goes on must end when its user loses the right to it, and only then.
+func TestLostRightsEndCommands(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		admin := n.dial()
+		for _, c := range []struct{ line, reply, rule string }{
+			{"blpop jobs 0", "", "-blpop"},
+			{"blpop other jobs 0", "", "resetkeys ~other"},
+			{"xread block 0 streams s $", "", "resetkeys"},
+			{"xread block 0 streams s $", "", "db=1"},
+			{"subscribe c", "[subscribe c :1]", "-@pubsub"},
+			{"psubscribe c*", "[psubscribe c* :1]", "-psubscribe"},
+			{"client tracking on bcast", "+OK", "-client|tracking"},
+			{"monitor", "+OK", "-monitor"},
+			{"sync", "", "-sync"},
+		} {
+			admin.expect("acl setuser u reset on nopass ~* &* +@all", "+OK")
+			user := n.dial()
+			user.expect("auth u x", "+OK")
+			user.send(c.line)
+			if c.reply != "" {
+				user.expectReplies(c.reply)
+			}
+			synctest.Wait()
+			admin.expect("acl setuser u -flushall", "+OK")
+			synctest.Wait()
+			if list := admin.do("client list"); !strings.Contains(list, "user=u ") {
+				t.Errorf("%s has ended, although it is still allowed", c.line)
+			}
+			admin.expect("acl setuser u "+c.rule, "+OK")
+			synctest.Wait()
+			if list := admin.do("client list"); strings.Contains(list, "user=u ") {
+				t.Fatalf("%s goes on after %s", c.line, c.rule)
+			}
+		}
+		admin.expect("rpush jobs one", ":1")
+		admin.expect("llen jobs", ":1")
+	})
+}
+
+// TestStreamDoesNotPassToAnotherUser: a client must not keep a stream by logging in as a user that has no right to it.
+func TestStreamDoesNotPassToAnotherUser(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		c.expect("acl setuser u on nopass +ping", "+OK")
+		c.expect("client tracking on bcast", "+OK")
+		c.expect("auth default x", "+OK")
+		c.expect("auth u x", "+OK")
+		c.expectClosed()
+	})
+}
+
+// TestCutOffNode: a node that reaches no leader must alert its listeners, and give no more data to users that only the cluster knows. A
+// short outage must go unnoticed.
+func TestCutOffNode(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		f := n.follower()
+		n.dial().expect("acl setuser u on nopass ~* &* +@all", "+OK")
+		n.dial().expect("set k v", "+OK")
+		subscriber, cache, user, monitor, configured := f.dial(), f.dial(), f.dial(), f.dial(), f.dial()
+		subscriber.do("subscribe c")
+		cache.do("hello 3")
+		cache.expect("client tracking on", "+OK")
+		cache.expect("get k", "v")
+		user.expect("auth u x", "+OK")
+		user.expect("raft consistency stale", "+OK")
+		configured.expect("raft consistency stale", "+OK")
+
+		f.cluster.failReads(&clusterError{})
+		time.Sleep(8 * time.Second)
+		user.expect("get k", "v")
+		f.cluster.failReads(nil)
+		time.Sleep(20 * time.Second)
+		subscriber.expect("ping", "[pong ]")
+		cache.expect("ping", "+PONG")
+
+		monitor.expect("auth u x", "+OK")
+		monitor.expect("monitor", "+OK")
+		f.cluster.failReads(&clusterError{})
+		time.Sleep(13 * time.Second)
+		subscriber.expectClosed()
+		monitor.expectClosed()
+		if got := cache.read(); !strings.HasPrefix(got, ">[invalidate") {
+			t.Errorf("the client with a cache got %s", got)
+		}
+		configured.expect("get k", "v")
+		user.expect("get k", "-"+errs.NoLeader)
+		user.expect("monitor", "-"+errs.NoLeader)
+		user.expect("config get appendonly", "[appendonly yes]")
+
+		f.cluster.failReads(nil)
+		user.expect("get k", "v")
+	})
+}
