@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/config"
@@ -82,6 +83,37 @@ func TestInfoKeepsItsLines(t *testing.T) {
 		const want = "# Errorstats\r\nerrorstat_A:count=1\r\nerrorstat_B_role_slave:count=1\r\nerrorstat_C_role:count=1\r\n" +
 			"errorstat_D_:count=1\r\nerrorstat_role_slave:count=2\r\n"
 		c.expect("info errorstats", want)
+	})
+}
+
+// TestInfoCanBeSplit: clients split a value with a comma and an equals sign into name=value items. That must work for every line, and yield
+// no item that a user has made up.
+func TestInfoCanBeSplit(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		const text = "a,forged=1,b"
+		n := start(t, "announce-host", "a=b")
+		n.dial().expect("config set redis-version 8.6", "+OK")
+		n.srv.families.info.Events = func(visit func(uint64, time.Time, string, string)) { visit(0, time.Now(), "flush", text+" 100%") }
+		n.srv.node.Config.Adjust("unixsocket", text)
+		n.srv.node.Config.Adjust("availability-zone", "a=1,forged=1")
+		info := n.dial().do("info everything history overview")
+		for line := range strings.Lines(info) {
+			_, value, _ := strings.Cut(line, ":")
+			if !strings.Contains(value, ",") || !strings.Contains(value, "=") {
+				continue
+			}
+			for item := range strings.SplitSeq(value, ",") {
+				if strings.Count(item, "=") != 1 || strings.HasPrefix(item, "forged=") {
+					t.Errorf("the item %q is in the line %q", item, line)
+				}
+			}
+		}
+		for _, want := range []string{",kind=flush,text=a%2Cforged%3D1%2Cb 100%25\r\n", "name=unix,bind=a%2Cforged%3D1%2Cb\r\n"} {
+			if !strings.Contains(info, want) {
+				t.Errorf("INFO lacks %q", want)
+			}
+		}
 	})
 }
 

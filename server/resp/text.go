@@ -30,8 +30,42 @@ func InfoName(s string) string {
 	}, OneLine(s))
 }
 
-// WriteInfoField writes an INFO field. It writes exactly one line, even if name or value contains line breaks.
+// InfoText returns s as a value in a list of the form a=1,b=2. It escapes percent signs, commas and equals signs as in a URL.
+func InfoText(s string) string {
+	return InfoHost(strings.ReplaceAll(s, "%", "%25"))
+}
+
+// InfoHost is like InfoText, but for a host that clients may connect to. It keeps the percent sign of an IPv6 zone.
+func InfoHost(s string) string {
+	s = strings.ReplaceAll(s, ",", "%2C")
+	return strings.ReplaceAll(s, "=", "%3D")
+}
+
+// InfoScalar returns s as the whole value of an INFO field. Clients take a value with both a comma and an equals sign for a list, so such a
+// value is escaped like InfoText.
+func InfoScalar(s string) string {
+	if strings.Contains(s, ",") && strings.Contains(s, "=") {
+		return InfoText(s)
+	}
+	return s
+}
+
+// isInfoList reports whether s has the form a=1,b=2.
+func isInfoList(s string) bool {
+	for item := range strings.SplitSeq(s, ",") {
+		if strings.Count(item, "=") != 1 {
+			return false
+		}
+	}
+	return true
+}
+
+// WriteInfoField writes an INFO field. It writes exactly one line, even if name or value contains line breaks. A value that is not a
+// well-formed list is written like InfoScalar, because clients would fail to split it.
 func WriteInfoField(b *strings.Builder, name, value string) {
+	if !isInfoList(value) {
+		value = InfoScalar(value)
+	}
 	b.WriteString(InfoName(name))
 	b.WriteByte(':')
 	b.WriteString(OneLine(value))

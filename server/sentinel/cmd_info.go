@@ -84,6 +84,6 @@ func sentinelInfo(s *Server, f *fields) {
 	status := map[leaderState]string{leaderKnown: "ok", leaderElecting: "sdown", leaderLost: "odown"}[st.leader]
 	for i, m := range masters {
 		f.text("master"+strconv.Itoa(i), fmt.Sprintf("name=%s,status=%s,address=%s:%d,slaves=%d,sentinels=%d",
-			m.name, status, m.node.Host, m.port, len(st.replicas()), len(st.sentinels())+1))
+			resp.InfoHost(m.name), status, resp.InfoHost(m.node.Host), m.port, len(st.replicas()), len(st.sentinels())+1))
 	}
 }

@@ -23,7 +23,7 @@ func parseEvents(info string) (events []event) {
 		digits, isEvent := strings.CutPrefix(name, "event")
 		if head, text, ok := strings.Cut(line, ",text="); ok && isEvent {
 			f := pairs(head, ",", "=")
-			events = append(events, event{number(digits), time.UnixMilli(number(f["time"])), Printable(f["kind"]), Printable(text)})
+			events = append(events, event{number(digits), time.UnixMilli(number(f["time"])), Printable(f["kind"]), Printable(overview.Unescape(text))})
 		}
 	}
 	return events

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
 // A past holds the content of INFO history, and the elections in INFO events. It is immutable.
@@ -38,7 +40,7 @@ func parsePast(info map[string]string, now time.Time) *past {
 			continue
 		}
 		texts := pairs(line, ",", "=")
-		n := nodePast{Printable(cmp.Or(texts["addr"], texts["id"])), map[string]curve{}}
+		n := nodePast{Printable(overview.Unescape(cmp.Or(texts["addr"], texts["id"]))), map[string]curve{}}
 		for name, text := range texts {
 			n.figures[name] = parseCurve(text)
 		}

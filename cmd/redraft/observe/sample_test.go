@@ -77,9 +77,9 @@ func TestEarlierVersion(t *testing.T) {
 
 func TestTimeline(t *testing.T) {
 	t.Parallel()
-	info := "# Events\r\nevent7:time=1000,kind=election,text=a, text=b: c\r\nevent8:time=2000,kind=snapshot,text=\x1b\r\n"
+	info := "# Events\r\nevent7:time=1000,kind=election,text=a, text=b: c\r\nevent8:time=2000,kind=snapshot,text=\x1b%2C%3D%0A\r\n"
 	table, err := timeline(openScripted(t, map[string]string{"INFO": bulk(info)}), Query{})
-	want := []string{formatTime(time.Unix(2, 0)) + `|snapshot|\x1b`, formatTime(time.Unix(1, 0)) + "|election|a, text=b: c"}
+	want := []string{formatTime(time.Unix(2, 0)) + `|snapshot|\x1b,=\n`, formatTime(time.Unix(1, 0)) + "|election|a, text=b: c"}
 	if got := rowTexts(table); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}

@@ -36,7 +36,7 @@ func replicationLines(v *view, line func(name, value string)) {
 	}
 	for i, p := range slices.Concat(r.members, r.feed.Replicas) {
 		line(fmt.Sprintf("slave%d", i), fmt.Sprintf("ip=%s,port=%s,state=%s,offset=%d,lag=%d",
-			p.Host, p.Port, p.State, p.Offset, p.Lag/time.Second))
+			resp.InfoHost(p.Host), p.Port, p.State, p.Offset, p.Lag/time.Second))
 	}
 	line("connected_redis_replicas", decimalOf(len(r.feed.Replicas)))
 	line("master_failover_state", "no-failover")

@@ -123,7 +123,7 @@ func (section *section) write(b *strings.Builder, v *view) {
 	line := func(name, value string) { resp.WriteInfoField(b, name, value) }
 	b.WriteString("# " + section.title + "\r\n")
 	for _, f := range section.fields {
-		line(f.name, f.value(v))
+		line(f.name, resp.InfoScalar(f.value(v)))
 	}
 	if section.lines != nil {
 		section.lines(v, line)

@@ -125,7 +125,7 @@ func groupLines(v *view, line func(name, value string)) {
 		} else if g.Copy {
 			role = "catching-up"
 		}
-		leader := cmp.Or(v.reporter.Node.ClientAddr(g.Leader), resp.InfoName(g.Leader)) // an ID may contain a comma
+		leader := cmp.Or(resp.InfoHost(v.reporter.Node.ClientAddr(g.Leader)), resp.InfoName(g.Leader))
 		line("group"+decimalOf(g.Number), fmt.Sprintf("role=%s,leader=%s,slots=%d,incoming=%d,bytes=%d,keys=%d,applied=%d",
 			role, leader, g.Slots.Len(), g.Incoming.Len(), g.Bytes, g.Keys, g.Raft.Applied))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/history"
 	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // AskHistory is a request for server.Server.HandleAsk. The answer is the result of History.Answer.
@@ -116,7 +117,7 @@ func (h *History) askOthers(c core.Cluster, now time.Time) (ids []string) {
 }
 
 func (h *History) format(id string, points []history.Point) string {
-	b := fmt.Appendf(nil, "id=%s,addr=%s", id, h.Node.ClientAddr(id))
+	b := fmt.Appendf(nil, "id=%s,addr=%s", resp.InfoText(id), resp.InfoText(h.Node.ClientAddr(id)))
 	for figure, name := range history.Names() {
 		b = fmt.Appendf(b, ",%s=", name)
 		for i, p := range points {

@@ -3,6 +3,8 @@ package info
 import (
 	"fmt"
 	"strings"
+
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // This file contains the fields that Redis 8.6 or Valkey 9.1 have, and Redis 7.0 lacks. See section.later.
@@ -13,20 +15,20 @@ func (v *view) hasLater() bool { return v.reporter.Node.Machine.Dialect().Server
 // zoneLines shows availability-zone if it is set, with any redis-version.
 func zoneLines(v *view, line func(name, value string)) {
 	if zone := v.reporter.Node.Config.Get("availability-zone"); zone != "" {
-		line("availability_zone", zone)
+		line("availability_zone", resp.InfoScalar(zone))
 	}
 }
 
 func listenerLines(v *view, line func(name, value string)) {
 	c, hosts := v.reporter.Node.Config, ""
 	for host := range strings.FieldsSeq(c.Get("bind")) {
-		hosts += ",bind=" + host
+		hosts += ",bind=" + resp.InfoHost(host)
 	}
 	if port := c.Int("port"); port != 0 {
 		line("listener0", fmt.Sprintf("name=tcp%s,port=%d", hosts, port))
 	}
 	if path := c.Get("unixsocket"); path != "" {
-		line("listener1", "name=unix,bind="+path)
+		line("listener1", "name=unix,bind="+resp.InfoText(path))
 	}
 	if port := c.Int("tls-port"); port != 0 {
 		line("listener2", fmt.Sprintf("name=tls%s,port=%d", hosts, port))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
@@ -109,12 +110,12 @@ func syncLines(v *view, line func(name, value string)) {
 	line("master_sync_last_io_seconds_ago", decimalOf(int64(r.Idle/time.Second)))
 }
 
-// eventLines writes the Events section. The text is last, because it may contain commas.
+// eventLines writes the Events section.
 func eventLines(v *view, line func(name, value string)) {
 	if v.reporter.Events == nil {
 		return
 	}
 	v.reporter.Events(func(number uint64, at time.Time, kind, text string) {
-		line("event"+decimalOf(number), fmt.Sprintf("time=%d,kind=%s,text=%s", at.UnixMilli(), kind, errs.OneLine(text)))
+		line("event"+decimalOf(number), fmt.Sprintf("time=%d,kind=%s,text=%s", at.UnixMilli(), kind, resp.InfoText(errs.OneLine(text))))
 	})
 }

@@ -23,9 +23,7 @@ type record map[string]string
 func (r record) String() string {
 	var fields []string
 	for _, name := range slices.Sorted(maps.Keys(r)) {
-		value := strings.ReplaceAll(r[name], "%", "%25")
-		value = strings.ReplaceAll(value, ",", "%2C")
-		value = strings.ReplaceAll(value, "=", "%3D")
+		value := resp.InfoText(r[name])
 		if value != "" {
 			fields = append(fields, resp.InfoName(name)+"="+value)
 		}

@@ -50,12 +50,17 @@ func parseRecord(text string) record {
 	r := record{}
 	for field := range strings.SplitSeq(text, ",") {
 		name, value, _ := strings.Cut(field, "=")
-		if plain, err := url.PathUnescape(value); err == nil {
-			value = plain
-		}
-		r[name] = Printable(value)
+		r[name] = Printable(Unescape(value))
 	}
 	return r
+}
+
+// Unescape returns the text of a value in an INFO line of the form a=1,b=2. Nodes escape such values as in a URL.
+func Unescape(value string) string {
+	if plain, err := url.PathUnescape(value); err == nil {
+		return plain
+	}
+	return value
 }
 
 // Printable replaces each unprintable character with U+FFFD, so that the result cannot control a terminal.

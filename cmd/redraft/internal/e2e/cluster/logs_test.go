@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -113,7 +114,11 @@ func checkHistory(t *harness.T, p *harness.Node) {
 			logged = append(logged, m[2]+": "+m[1])
 		}
 		for _, m := range inInfo.FindAllStringSubmatch(p.Must("INFO", "events").(string), -1) {
-			shown = append(shown, m[1]+": "+m[2])
+			text, err := url.PathUnescape(m[2])
+			if err != nil {
+				return err
+			}
+			shown = append(shown, m[1]+": "+text)
 		}
 		slices.Sort(logged) // two goroutines may log at the same time
 		slices.Sort(shown)

@@ -18,7 +18,7 @@ func expectOutages(nodes []*harness.Node, want ...string) {
 	for _, p := range nodes {
 		p.T.Helper()
 		var got []string
-		for _, match := range regexp.MustCompile(`kind=outage,text=([^,\r]*)`).FindAllStringSubmatch(fmt.Sprint(p.Must("INFO", "events")), -1) {
+		for _, match := range regexp.MustCompile(`kind=outage,text=([^%\r]*)`).FindAllStringSubmatch(fmt.Sprint(p.Must("INFO", "events")), -1) {
 			got = append(got, match[1])
 		}
 		if !slices.Equal(got, want) {

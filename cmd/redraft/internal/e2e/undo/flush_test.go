@@ -2,6 +2,7 @@ package undo
 
 import (
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -31,7 +32,11 @@ func bringBack(t *harness.T, to *harness.Node, files ...string) {
 func awaitEvents(t *harness.T, p *harness.Node, texts ...string) {
 	t.Helper()
 	redistest.Eventually(t, "the events of "+p.Name, func() error {
-		return harness.ContainsEach(harness.AsText(p.Must("INFO", "events")), texts...)
+		events, err := url.PathUnescape(harness.AsText(p.Must("INFO", "events")))
+		if err != nil {
+			return err
+		}
+		return harness.ContainsEach(events, texts...)
 	})
 }
 
