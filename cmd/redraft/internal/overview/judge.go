@@ -42,6 +42,7 @@ func (f *facts) judge() Cluster {
 		checkClocks(j)
 		checkPlacement(j)
 		checkZones(j)
+		checkMachines(j)
 		checkPreference(j)
 		checkBucket(j)
 	}

@@ -120,8 +120,12 @@ func (r *release) awaitHealthy() {
 			args = append(args, "--tls", "--cacert=/tls/ca.crt", "--cert=/tls/tls.crt", "--key=/tls/tls.key")
 		}
 		out, err := r.tryKubectl("", args...)
-		if strings.Contains(out, "Available, with 1 warning\nNodes up: 4 of 4") && strings.Contains(out, "the loss of zone") {
-			return nil // four voters do not fit into three zones
+		warnings := "1 warning"
+		if strings.Contains(out, "machine-name") {
+			warnings = "2 warnings"
+		}
+		if strings.Contains(out, "Available, with "+warnings+"\nNodes up: 4 of 4") && strings.Contains(out, "the loss of zone") {
+			return nil // four voters do not fit into three zones, or onto three machines
 		}
 		return err
 	})
