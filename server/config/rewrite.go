@@ -26,7 +26,7 @@ func (c *Config) Rewrite(path string) error {
 	if err != nil {
 		return err
 	}
-	return ReplaceFile(path, text, 0o644)
+	return ReplaceFile(path, text, 0o640) // the file may have passwords
 }
 
 // rewritten returns the text of a file, updated to the current values:

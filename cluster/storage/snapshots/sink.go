@@ -174,7 +174,7 @@ func (s *Sink) discard() error {
 
 // create creates a file of the snapshot.
 func (s *Sink) create(name string) (fileutil.File, error) {
-	return s.disk.OpenFile(filepath.Join(s.dir, name), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o666)
+	return s.disk.OpenFile(filepath.Join(s.dir, name), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640) // a snapshot has the passwords
 }
 
 // writeSynced writes a new file of the snapshot, and returns when its content is on disk.

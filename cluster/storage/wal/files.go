@@ -25,7 +25,7 @@ func (diskFiles) ListDir(dir string) (names []string, err error) {
 
 // Create implements types.VFS. The name of the file is durable after its first Sync.
 func (d diskFiles) Create(dir, name string, size uint64) (types.WritableFile, error) {
-	f, err := d.disk.OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
+	f, err := d.disk.OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o640)
 	if err != nil {
 		return nil, err
 	}
