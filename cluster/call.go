@@ -29,8 +29,8 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	switch {
 	case kind == protocol.CallReport:
 		return n.ownReport()
-	case kind == protocol.CallRecall: // this call matters only to a node that is about to create a cluster
-		return nil, nil
+	case kind == protocol.CallRecall:
+		return n.handleNotice(from, body)
 	case err != nil && kind == protocol.CallMember:
 		if joiner := n.recovering(number); joiner != nil {
 			return joiner.Answer(from, body)

@@ -198,7 +198,7 @@ func (n *Node) found(ctx context.Context) (err error) {
 	case err != nil:
 		return err
 	case data == nil:
-		return n.createCluster()
+		return n.createCluster(false)
 	}
 	if err := n.createFromData(ctx, data, finishWithoutWaiting); err != nil {
 		return err

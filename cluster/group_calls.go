@@ -3,13 +3,12 @@ package cluster
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
-	"github.com/redraftdb/redraft/cluster/internal/recall"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
@@ -36,11 +35,10 @@ func (g *group) ping(at raft.ServerAddress) error {
 	return err
 }
 
-// recallMember is called when a node with a different ID answers at a member's address. It tells that node that a running cluster, led by
-// this node, has a member there.
+// recallMember is called when another node or another cluster answers at a member's address. It tells that node that this cluster has a
+// member there.
 func (g *group) recallMember(ctx context.Context, member raft.Server) {
-	notice, _ := json.Marshal(&recall.Notice{Leader: g.node.addr, Member: string(member.ID)}) // cannot fail
-	_, _ = g.call(ctx, link.To("", g.members.Address(member)), protocol.CallRecall, notice)   // it is sent again a second later
+	g.node.sendNotice(ctx, datadir.Member{ID: string(member.ID), Addr: g.members.Address(member)}, g.members.Located())
 }
 
 // mayVoteWith reports whether this node and another may request or grant each other's votes. The two nodes first exchange their positions

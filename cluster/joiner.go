@@ -62,8 +62,8 @@ func (n *Node) CheckJoin(ctx context.Context) error { return n.joiner.SendCheck(
 
 // createCluster makes this node, whose directory is empty, the first member of a new cluster. The first entry of the log is
 // written when the group is opened (group.checkState). Until then Identity.Bootstrapping is set, so that a restart after a crash still
-// writes that entry.
-func (n *Node) createCluster() error {
+// writes that entry. provisional is the value for Identity.Provisional.
+func (n *Node) createCluster(provisional bool) error {
 	exists, err := fileutil.Exists(n.dir.Stores())
 	if err != nil {
 		return err
@@ -74,6 +74,7 @@ func (n *Node) createCluster() error {
 	err = n.dir.Save(func(id *datadir.Identity) {
 		n.becomeFirstMember(id)
 		id.Bootstrapping = true
+		id.Provisional = provisional
 	})
 	if err == nil {
 		n.logCreation()
@@ -94,7 +95,7 @@ func (n *Node) becomeFirstMember(id *datadir.Identity) {
 	id.Members = []datadir.Member{{ID: n.id, Addr: n.addr, Voter: true}}
 }
 
-// isRecalled reports whether rememberClaim has saved the identity, and the node has not joined since.
+// isRecalled reports whether acceptClaim has set the identity, and the node has not joined since.
 func isRecalled(id datadir.Identity) bool { return id.ClusterID == "" && len(id.Members) > 0 }
 
 // saveSkipEntries adds the names in Options.SkipEntries that belong to this group to the group's node.json.

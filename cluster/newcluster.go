@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"math"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
@@ -17,15 +15,15 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/recall"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
-	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// This file keeps a node from creating a cluster at the address of a member of a running one. Package recall has the protocol.
+// This file keeps a node from creating a cluster at the address of a member of another cluster. Package recall has the protocol, and
+// lateclaim.go deals with members that make contact too late.
 //
-// A leader claims a node by showing that its cluster has a member at the node's address. If the claimed node is empty, it records that
-// cluster's members and the claimed member's ID in node.json. Then it joins them, even after a crash. A claimed node that has data stays
-// unready until it is stopped. It stays unready even if the leader stops contacting it, because the other cluster may just be holding an
-// election, or be cut off.
+// A member claims a node by showing that its cluster has a member at the node's address. If the claimed node is empty, it records that
+// cluster's members and the claimed member's ID in node.json. Then it joins them, even after a crash, and however long they have no leader.
+// A claimed node that has data stays unready until it is stopped. It stays unready even if the contact ends, because the other cluster may
+// just be holding an election, or be cut off.
 
 // errRecalled makes Open begin again, with the identity that rememberClaim has saved.
 var errRecalled = errors.New("a running cluster has a member at this node's address")
@@ -43,20 +41,21 @@ func (n *Node) mustListenFirst(data *FirstData) bool {
 		return true
 	}
 	hasStores, _ := fileutil.Exists(n.dir.Stores()) // createCluster reports this error, and rejects existing stores
-	return !n.options.joins() && !isRecalled(id) && !hasStores
+	return !n.options.joins() && !hasStores
 }
 
-// beginCluster creates the cluster unless a leader claims this node. It opens the cluster port, and closes it again before it returns. By
+// beginCluster creates the cluster unless a member claims this node. It opens the cluster port, and closes it again before it returns. By
 // then the node has its own cluster ID, so no connection from another cluster survives the wait.
 func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
+	replacesCluster := n.ClusterID() != "" // an operator has prepared the directory; see package recall
 	watch, err := recall.Listen(recall.Options{Link: n.portOptions(), NoticeKind: protocol.CallRecall, PingKind: protocol.CallStatus,
-		Wait: n.options.FirstWait, Ask: n.verifyLeader})
+		Wait: n.options.FirstWait, NeedsLeader: replacesCluster, Ask: n.askMembers})
 	if err != nil {
 		return err
 	}
 	defer watch.Close()
 	n.setAddr(watch.Addr())
-	empty := data == nil && n.dir.Identity().ClusterID == ""
+	empty := data == nil && !replacesCluster
 	if data == nil { // otherwise the node loads the data while it listens
 		if err := n.awaitClaim(ctx, watch, empty); err != nil {
 			return err
@@ -70,18 +69,18 @@ func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
 		return err
 	}
 	if host := watch.Caller(); host != "" {
-		n.log.Warn("a node of another cluster calls this address, and no leader with this node's secret was found: this node goes on with "+
+		n.log.Warn("a node of another cluster calls this address, and has not claimed this node: this node goes on with "+
 			"a new cluster. If it should be a member of the other one, start it with an empty directory and with --join", "from", host)
 	}
 	if empty {
-		return n.createCluster()
+		return n.createCluster(true)
 	}
 	return n.dir.Save(func(id *datadir.Identity) { id.Unused = false })
 }
 
-var errClaimed = errors.New("a leader has claimed this node")
+var errClaimed = errors.New("a member has claimed this node")
 
-// unclaimed waits until the node has listened long enough. It returns errClaimed if a leader claims this node.
+// unclaimed waits until the node has listened long enough. It returns errClaimed if a member claims this node.
 func unclaimed(ctx context.Context, watch *recall.Watch) error {
 	claim, err := watch.Await(ctx)
 	if err == nil && claim != nil {
@@ -90,7 +89,7 @@ func unclaimed(ctx context.Context, watch *recall.Watch) error {
 	return err
 }
 
-// awaitClaim returns nil if no leader claims this node. Otherwise it returns errRecalled if the node is empty, or waits until ctx ends.
+// awaitClaim returns nil if no member claims this node. Otherwise it returns errRecalled if the node is empty, or waits until ctx ends.
 func (n *Node) awaitClaim(ctx context.Context, watch *recall.Watch, empty bool) error {
 	claim, err := watch.Await(ctx)
 	switch {
@@ -101,39 +100,43 @@ func (n *Node) awaitClaim(ctx context.Context, watch *recall.Watch, empty bool) 
 	}
 	n.log.Error("a running cluster has a member at this address, so this node does not serve a new cluster. To replace that cluster, "+
 		"stop all its nodes, and start this one again. To return to it, start this node with an empty directory, and without --restore",
-		event.Recovery.Attr(), "leader", claim.Leader, "member", claim.Member)
+		event.Recovery.Attr(), "contacted_by", claim.Sender, "member", claim.Member)
 	n.showWait("the node serves no new cluster, because a running one has a member at its address", nil)
 	<-ctx.Done()
 	return fmt.Errorf("a running cluster has a member at this address: %w", context.Cause(ctx))
 }
 
-// rememberClaim saves what an empty node needs to join, and returns errRecalled. The node takes over the claimed member's ID, unless
-// Options.NodeID is set.
-func (n *Node) rememberClaim(claim *recall.Claim) error {
-	err := n.dir.Save(func(id *datadir.Identity) {
-		id.Joining, id.Members = true, claim.Members
-		if len(id.Members) == 0 {
-			id.Members = []datadir.Member{{Addr: claim.Leader}}
-		}
-		if n.options.NodeID == "" {
-			id.NodeID = claim.Member
-		}
-	})
-	if err != nil {
+// rememberClaim saves what an empty node needs to join, and returns errRecalled.
+func (n *Node) rememberClaim(claim *datadir.Claim) error {
+	if err := n.dir.Save(func(id *datadir.Identity) { n.acceptClaim(id, claim) }); err != nil {
 		return err
 	}
 	return errRecalled
 }
 
+// acceptClaim changes the identity of a node without a cluster, so that the node joins the cluster of a claim. The node takes over the
+// claimed member's ID, unless Options.NodeID is set.
+func (n *Node) acceptClaim(id *datadir.Identity, claim *datadir.Claim) {
+	id.Joining = true
+	id.Members = claim.Members
+	if len(id.Members) == 0 {
+		id.Members = []datadir.Member{{Addr: claim.Sender}}
+	}
+	if n.options.NodeID == "" {
+		id.NodeID = claim.Member
+	}
+}
+
 // joinRecalled joins the members that rememberClaim has saved.
 func (n *Node) joinRecalled(ctx context.Context) error {
 	n.log.Warn("the directory is empty, and a running cluster has a member at this address: this node joins that cluster, and fetches "+
-		"its data. For a new cluster instead, stop all its nodes, and empty the directory again", event.Recovery.Attr())
+		"its data once the others have a leader. For a new cluster instead, stop all its nodes, and empty the directory again",
+		event.Recovery.Attr())
 	return n.joiner.Join(ctx)
 }
 
-// findKnownMember returns the address of the first member in node.json that answers.
-func (n *Node) findKnownMember(ctx context.Context) (string, error) {
+// findKnownMember is the Options.Join of a claimed node. It returns the address of the first member in node.json that answers.
+func (n *Node) findKnownMember(ctx context.Context, _ AskFunc) (string, error) {
 	failures := []error{errors.New("no member of the cluster that has called this node answers")}
 	for _, m := range n.dir.Identity().Members {
 		if m.Addr == n.addr {
@@ -153,54 +156,27 @@ func (n *Node) findKnownMember(ctx context.Context) (string, error) {
 	return "", errors.Join(failures...)
 }
 
-// verifyLeader implements recall.Options.Ask, using only calls that earlier versions support.
-func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]datadir.Member, error) {
-	answer, err := l.Call(ctx, to, protocol.CallReadIndex, 0, protocol.ReadStrict)
-	if err != nil {
-		return nil, err
-	}
-	if len(answer) == 0 || answer[0] != protocol.ReplyOK {
-		return nil, protocol.DecodeNotLeader(answer)
+// askMembers implements recall.Options.Ask, using only calls that earlier versions support.
+func (n *Node) askMembers(ctx context.Context, l *link.Link, to string, mustLead bool) ([]datadir.Member, error) {
+	if mustLead {
+		answer, err := l.Call(ctx, to, protocol.CallReadIndex, 0, protocol.ReadStrict)
+		if err != nil {
+			return nil, err
+		}
+		if len(answer) == 0 || answer[0] != protocol.ReplyOK {
+			return nil, protocol.DecodeNotLeader(answer)
+		}
 	}
 	// The request has no address, so that the leader does not take this node for a member that has moved.
 	request, _ := json.Marshal(&join.Request{Kind: join.KindCheck, ID: n.id, Version: join.ProtocolVersion, Arch: join.Architecture,
 		Level: math.MaxUint64}) // cannot fail
-	answer, err = l.Call(ctx, to, protocol.CallMember, 0, request)
+	answer, err := l.Call(ctx, to, protocol.CallMember, 0, request)
 	if err != nil {
 		return nil, err
 	}
 	var response join.Response
 	err = json.Unmarshal(answer, &response)
 	return response.Members, err
-}
-
-// memberCallPause is how long callMembersMeanwhile pauses before each attempt to connect.
-const memberCallPause = 100 * time.Millisecond
-
-// callMembersMeanwhile keeps connecting to every other member in node.json, until it succeeds or stop is called. It is used by a member
-// that cannot start Raft yet, because it is waiting for the node in Options.Join. If that node has lost its directory, the connection tells
-// it that an election may follow, so it listens for longer before it creates a cluster.
-func (n *Node) callMembersMeanwhile(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var calls sync.WaitGroup
-	for _, m := range n.dir.Identity().Members {
-		calls.Go(panics.Guard(n.fatal, func() {
-			for m.ID != n.id {
-				select {
-				case <-time.After(memberCallPause):
-				case <-ctx.Done():
-					return
-				}
-				if _, err := n.link.Identify(ctx, m.Addr); err == nil {
-					return
-				}
-			}
-		}))
-	}
-	return func() {
-		cancel()
-		calls.Wait()
-	}
 }
 
 // prepareStores creates a cluster from data, or from what is left in the directory, if the options ask for that. mayFinish is as for

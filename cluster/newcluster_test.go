@@ -214,36 +214,68 @@ func TestClaimWhileLoading(t *testing.T) {
 	})
 }
 
-// TestMinorityDoesNotRecall: the leader has just lost its majority, and does not know yet. The emptied node must create its cluster. When
-// the old one has a leader again, that must have no effect on the node, although it has the id of the member.
-func TestMinorityDoesNotRecall(t *testing.T) {
+// TestMinorityRecalls: one other member is down, and the third has no leader. The emptied node must wait for them, with its ID or without,
+// even if the member that has contacted it goes down as well.
+func TestMinorityRecalls(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
-		c := newTestCluster(t, 3, avoidElections)
-		old, followers := c.leader(), c.followers()
-		old.put("a=old")
-		n, other := followers[0], followers[1]
-		other.kill()
-		c.replaceNode(n, <-c.startWithoutJoin(n, n.ID(), func(o *Options) { o.FirstWait = shortWait }))
-		if n.ClusterID() == old.ClusterID() {
-			t.Fatal("the node has joined the old cluster")
-		}
-		redistest.Eventually(t, "the node to lead", func() bool { return n.Leads(0) })
-		n.put("a=new")
-
-		c.restart(other, nil)
-		g, _ := c.leader(n).group(0)
-		redistest.Eventually(t, "the old leader to be refused", func() bool {
-			err := g.peers.Failure(n.ID())
-			return err != nil && strings.Contains(err.Error(), "another cluster")
-		})
-		n.put("b=new")
-		if errs := n.fatalErrors(); len(errs) > 0 || valueOf(n, "a") != "new" {
-			t.Errorf("a = %q, fatal errors: %v", valueOf(n, "a"), errs)
+		c := newTestCluster(t, 3, nil)
+		c.put("a=old")
+		for _, keepsID := range []bool{false, true} {
+			n, followers := c.leader(), c.followers()
+			id, given := n.ID(), ""
+			if keepsID {
+				given = id
+			}
+			followers[0].kill()
+			result := c.startWithoutJoin(n, given, func(o *Options) { o.FirstWait = time.Second })
+			time.Sleep(2 * time.Second)
+			followers[1].kill()
+			select {
+			case r := <-result:
+				t.Fatalf("the start has ended without a majority (error %v)", r.err)
+			case <-time.After(5 * time.Second): // the longest wait for a claim is over
+			}
+			c.restart(followers[0], nil)
+			c.restart(followers[1], nil)
+			c.replaceNode(n, <-result)
+			if got := c.readFrom(n, "a"); got != "old" || n.ID() != id {
+				t.Fatalf("a = %q on node %s, want old on node %s", got, n.ID(), id)
+			}
+			c.checkEqual()
 		}
 	})
 }
 
-// TestOtherSecretDoesNotRecall: the calls of a leader count only if it has the node's secret.
+// TestJoinedClusterIgnoresRecall: the emptied node has created a cluster while the others were down, and a new node has joined it. When
+// the old cluster has a leader again, that must have no effect on the node, although it has the id of the member.
+func TestJoinedClusterIgnoresRecall(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		c.put("a=old")
+		n, others := c.leader(), c.followers()
+		others[0].kill()
+		others[1].kill()
+		c.replaceNode(n, <-c.startWithoutJoin(n, n.ID(), func(o *Options) { o.FirstWait = shortWait }))
+		redistest.Eventually(t, "the node to lead", func() bool { return n.Leads(0) })
+		n.put("a=new")
+		added := c.add(func(o *Options) { o.Join = func(context.Context, AskFunc) (string, error) { return n.Addr(), nil } })
+
+		for _, other := range others {
+			c.restart(other, func(o *Options) { o.Join = nil })
+		}
+		g, _ := c.leader(n, added).group(0)
+		redistest.Eventually(t, "the old leader to be refused", func() bool {
+			return errors.Is(g.peers.Failure(n.ID()), link.ErrCluster)
+		})
+		time.Sleep(3 * time.Second)
+		c.leader(others...).put("b=new")
+		if errs := n.fatalErrors(); len(errs) > 0 || valueOf(n, "a") != "new" || n.dir.Identity().Provisional {
+			t.Errorf("a = %q, fatal errors: %v, identity: %+v", valueOf(n, "a"), errs, n.dir.Identity())
+		}
+	})
+}
+
+// TestOtherSecretDoesNotRecall: the calls of a member count only if it has the node's secret.
 func TestOtherSecretDoesNotRecall(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newTestCluster(t, 3, nil)

@@ -40,6 +40,7 @@ type Node struct {
 	clocks          *timekeeping.Clocks
 	poller          *quorum.Poller
 	undo            *undo.Store
+	wasRemoved      bool // the node was removed from its cluster before this start, and joins it again
 	createdFromData bool // this start created the cluster from data, so the Machine already holds the first snapshot's state
 
 	trailing atomic.Int64 // set by KeepLog

@@ -31,11 +31,18 @@ func newNode(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	wasRemoved := dir.Identity().Removed
+	if wasRemoved { // the cluster has accepted the settings before
+		o.JoinSettings = nil
+	}
 	if err := errors.Join(forgetWithdrawn(dir), forgetMembership(dir, &o)); err != nil {
 		dir.Close()
 		return nil, err
 	}
-	n := &Node{options: o, dir: dir, id: dir.Identity().NodeID}
+	n := &Node{options: o, dir: dir, id: dir.Identity().NodeID, wasRemoved: wasRemoved}
+	if !o.joins() && isRecalled(dir.Identity()) {
+		n.options.Join = n.findKnownMember
+	}
 	n.trailing.Store(defaultTrailingBytes)
 	n.maxLog.Store(o.MaxLogBytes)
 	n.log = o.Log
@@ -82,9 +89,6 @@ func (n *Node) bind() error {
 func (n *Node) findMember() func(context.Context) (string, error) {
 	if n.options.Discovery != nil {
 		return n.discoverMember
-	}
-	if n.options.Join == nil && isRecalled(n.dir.Identity()) {
-		return n.findKnownMember
 	}
 	if n.options.Join == nil {
 		return nil

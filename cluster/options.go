@@ -102,10 +102,11 @@ type Options struct {
 	// Discovery makes a node find the others by itself. Then Join is not called. It may be nil.
 	Discovery *Discovery
 	// FirstWait is how long a node listens before it creates a cluster, in case a running cluster has a member at the node's address. If
-	// the leader of such a cluster makes contact, an empty node joins that cluster. On a node that has data, Open blocks until its context
-	// ends. 0: the node does not listen.
+	// a member of such a cluster makes contact, an empty node joins that cluster. On a node that has data, Open blocks until its context
+	// ends. A later contact stops a node that has created an empty cluster, until another node has joined that. 0: the node does not
+	// listen, and ignores later contact.
 	FirstWait time.Duration
-	// JoinSettings are sent to the leader when this node joins. The leader passes them to its CheckJoinSettings, which gets nil if the node
+	// JoinSettings are sent to the leader when this node first joins. The leader passes them to its CheckJoinSettings, which gets nil if the node
 	// runs an earlier version. An error rejects the node permanently, before it becomes a member. Both may be nil.
 	JoinSettings      []byte
 	CheckJoinSettings func(settings []byte) error

@@ -72,6 +72,8 @@ func (n *Node) forceNewCluster() error {
 		id.Members = nil
 		id.Joining = false
 		id.Unused = true
+		id.Provisional = false
+		id.Claim = nil
 		id.ClusterAddr = n.addr
 		id.Confirmed, id.Removed = datadir.Position{}, false // they are about the old cluster
 		id.Place = datadir.Place{}

@@ -47,9 +47,14 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	if data == nil {
+		if err := n.yieldToClaim(); err != nil {
+			return err
+		}
 		if err := n.refuseCopy(ctx); err != nil {
 			return err
 		}
+		stopNotices := n.noticeMembersMeanwhile(ctx)
+		defer stopNotices()
 		if err := n.ensureMembership(ctx); err != nil {
 			return err
 		}
@@ -104,24 +109,35 @@ func (n *Node) ensureMembership(ctx context.Context) error {
 	isMember := n.dir.Identity().ClusterID != ""
 	switch {
 	case isMember && n.options.joins():
-		stop := n.callMembersMeanwhile(ctx)
-		err := n.joiner.Check(ctx)
-		stop()
-		if errors.Is(err, link.ErrCluster) {
-			return n.giveUpCluster(&otherCluster{dir: n.dir.Path(), cause: err})
-		}
-		return err
+		return n.checkJoinTarget(ctx)
 	case isMember:
 		return nil
 	case n.options.Discovery != nil:
 		return n.foundOrJoin(ctx)
-	case n.options.Join != nil:
-		return n.joiner.Join(ctx)
 	case isRecalled(n.dir.Identity()):
 		return n.joinRecalled(ctx)
+	case n.options.Join != nil:
+		return n.joiner.Join(ctx)
 	default:
-		return n.createCluster()
+		return n.createCluster(false)
 	}
+}
+
+// checkJoinTarget makes sure that the node in Options.Join does not belong to another cluster. If it does, it may be a wiped member that
+// gives up its cluster when it hears from this node.
+func (n *Node) checkJoinTarget(ctx context.Context) error {
+	err := n.joiner.Check(ctx)
+	if !errors.Is(err, link.ErrCluster) {
+		return err
+	}
+	if n.noticeMembers(ctx) {
+		return nil
+	}
+	err = n.joiner.Check(ctx) // the other node may have restarted before it could answer
+	if errors.Is(err, link.ErrCluster) {
+		return n.giveUpCluster(&otherCluster{dir: n.dir.Path(), cause: err})
+	}
+	return err
 }
 
 // detectEarlyCopy records a loss if the directory is a copy that was made while this node was the only member, and Options.Join finds a

@@ -20,6 +20,9 @@ import (
 // withdrawTimeout limits steps 2 and 3.
 const withdrawTimeout = 3 * time.Second
 
+// IsNewMember reports whether Open has added this node to a cluster to which it has never belonged before.
+func (n *Node) IsNewMember() bool { return n.joiner.AddedBy() != "" && !n.wasRemoved }
+
 // Withdraw asks the leader to remove this node again, if Open has made it a new member. Otherwise it does nothing. It is for a node that
 // stops because of an error before it has served clients, and may be called after Options.Fatal. The node must shut down afterwards.
 func (n *Node) Withdraw(ctx context.Context) {

@@ -40,6 +40,11 @@ type Identity struct {
 	// Unused says that the node has created its cluster from data, and has not yet made sure that no other cluster runs with a member at
 	// its address.
 	Unused bool `json:"unused,omitempty"`
+	// Provisional says that the node has created an empty cluster by itself, and that no other node has joined it so far. The node may be
+	// a wiped member of another cluster.
+	Provisional bool `json:"provisional,omitempty"`
+	// Claim is set once such a cluster has made contact. The node then no longer runs its own cluster. It is never changed, only replaced.
+	Claim *Claim `json:"claim,omitempty"`
 	// LeaseMS is the duration in ms of the longest lease that the node may have granted and that may not be over yet.
 	LeaseMS int64 `json:"lease_ms,omitempty"`
 	// AheadUntil is set while the time in the logs is ahead of the clocks. It is the moment at which the two will agree again, in ms since
@@ -53,7 +58,7 @@ type Identity struct {
 	Confirmed Position `json:"confirmed,omitzero"`
 	// SkipEntries names the entries that this node was told to skip.
 	SkipEntries []string `json:"skip_entries,omitempty"`
-	// Members is the last membership that this node knew. If ClusterID is empty, it lists the members of a cluster whose leader has contacted
+	// Members is the last membership that this node knew. If ClusterID is empty, it lists the members of a cluster that has contacted
 	// this node, and the node has to join that cluster. The slice is never changed, only replaced.
 	Members []Member `json:"members,omitempty"`
 	// Loss is set while the node is in recovery. It is never changed, only replaced.
@@ -62,6 +67,15 @@ type Identity struct {
 	// replaced.
 	Loading *Origin `json:"loading,omitempty"`
 	Origin  *Origin `json:"origin,omitempty"`
+}
+
+// Claim says that another cluster has a member at this node's address.
+type Claim struct {
+	// Sender is the cluster address of the node that says so, and Member is the ID of the member.
+	Sender string `json:"sender"`
+	Member string `json:"member"`
+	// Members are all members. It is empty if the sender does not name them to this node.
+	Members []Member `json:"members,omitempty"`
 }
 
 // Position names an entry of the log.

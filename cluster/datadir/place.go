@@ -84,6 +84,8 @@ func Fork(path, name string) (clusterID string, err error) {
 		return "", errors.New("a fork needs a name")
 	}
 	err = editStopped(path, func(id *Identity) {
+		id.Provisional = false
+		id.Claim = nil
 		clusterID = forkID(id.ClusterID, name)
 		if id.ClusterID != clusterID {
 			id.ClusterID = clusterID

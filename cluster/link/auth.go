@@ -123,9 +123,13 @@ func (l *Link) provedSecret(dialerProof, msg1, msg2AndAddr []byte) ([]byte, bool
 }
 
 // clientHandshake authenticates this node to a listener, and the listener to this node. It returns the listener's identity. Unless
-// expectedID is empty, the listener must have that ID. The caller closes conn on an error.
+// expectedID is empty or anyCluster, the listener must have that ID. The caller closes conn on an error.
 func (l *Link) clientHandshake(conn net.Conn, secret []byte, expectedID string, p purpose, group int) (Peer, error) {
 	ours := l.newHello(p, uint16(group))
+	if expectedID == anyCluster {
+		ours.cluster = ""
+		expectedID = ""
+	}
 	copy(ours.nonce[:], offerMark)
 	l.nonces.Store(ours.nonce, false)
 	defer l.nonces.Delete(ours.nonce)

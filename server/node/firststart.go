@@ -13,7 +13,6 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cluster/link"
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/node/internal/joining"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
 	"github.com/redraftdb/redraft/server/resp"
@@ -69,9 +68,9 @@ func isSameAddress(ctx context.Context, a, b string) bool {
 
 // checkPassword is called once this node has caught up. It lets the node ask to become a voter, unless a wrong requirepass is about to make
 // the node exit. If the node exited as a voter, the cluster could lose its majority.
-func (g *startGates) checkPassword(machine *fsm.Machine, wasAlone bool) error {
-	if !mayAdoptPassword(g.options, machine, wasAlone) {
-		if err := comparePassword(g.options.Config, machine); err != nil {
+func (g *startGates) checkPassword(password startPassword) error {
+	if !password.mayAdopt() {
+		if err := password.check(); err != nil {
 			return err
 		}
 	}

@@ -222,14 +222,15 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 		return err
 	}
 	server.AnnounceLocation(in.server) // likewise
-	if err := gates.checkPassword(in.machine, wasAlone); err != nil {
+	password := startPassword{options: in.options, machine: in.machine, wasAlone: wasAlone, isNewMember: in.node.IsNewMember()}
+	if err := gates.checkPassword(password); err != nil {
 		return err
 	}
 	if err := in.node.AwaitVoters(ctx); err != nil {
 		return err
 	}
 	member.SetCaughtUp()
-	return reconcile(ctx, in.options, in.server, in.machine, wasAlone, in.log)
+	return reconcile(ctx, password, in.server, in.log)
 }
 
 // fail stops the instance because of a fatal error outside package cluster, and logs the error if it is a panic. Package cluster logs its

@@ -200,7 +200,7 @@ func (in *instance) dialPeer(ctx context.Context, addr, clusterAddr string) (*cl
 }
 
 // checkOwnPassword returns an error if this node was started with a requirepass that the cluster of peer does not have. The node would exit
-// after joining; see comparePassword.
+// after joining; see startPassword.check.
 func (in *instance) checkOwnPassword(peer *client.Conn) error {
 	c := in.options.Config
 	if !c.Given(fsm.ParamRequirePass) {

@@ -88,7 +88,7 @@ func (f *Offline) Create(ctx context.Context, origin string, progress *slog.Logg
 	prepare func(ctx context.Context, load func(path string) error) error) (clusterID string, err error) {
 	loader := firstdata.NewLoader(f.options, f.machine, f.server, progress)
 	f.cluster.ChooseFirstData = func(s cluster.Start) (*cluster.FirstData, error) {
-		if s.Member {
+		if s.Member || s.Joins {
 			return nil, fmt.Errorf("directory %s belongs to a cluster already: choose an empty --dir", f.cluster.Dir)
 		}
 		return &cluster.FirstData{Origin: cluster.Origin{Name: origin}, Load: func(ctx context.Context) error {

@@ -17,9 +17,11 @@ var errNotNewMember = errors.New("the leader has changed since the node has join
 type unfitSettings struct{ error }
 
 // checkSettings refuses a node that would exit because of its settings, so that it does not become a member in the first place. A leader
-// that has not applied an entry of its term may have outdated state, so it skips the check.
+// that has not applied an entry of its term may have outdated state, so it skips the check. A member that has only lost its directory is
+// not checked either, because the settings of the cluster may have changed since it joined.
 func (r *Requests) checkSettings(request *join.Request) error {
-	if r.CheckJoinSettings == nil || !r.State.LeadsAndIsReady() {
+	_, isMember := r.Members.Find(request.ID)
+	if isMember || r.CheckJoinSettings == nil || !r.State.LeadsAndIsReady() {
 		return nil
 	}
 	if err := r.CheckJoinSettings(request.Settings); err != nil {

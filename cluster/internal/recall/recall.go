@@ -32,20 +32,27 @@ const (
 
 var errRefused = errors.New("this node belongs to no cluster yet")
 
-// Notice is what a leader sends to a member's address when a node with a different ID answers there. It is sent as JSON.
+// Notice is what a member sends to the address of another member, in case a wiped node runs there. It is sent as JSON.
 type Notice struct {
-	// Leader is the cluster address of the sender.
-	Leader string `json:"leader"`
-	// Member is the id of the member.
+	// Sender is the cluster address of the sender.
+	Sender string `json:"leader"`
+	// Member is the ID of the member at the receiver's address.
 	Member string `json:"member"`
+	// Members are all members, as far as the sender knows. Versions up to 0.3 leave them out.
+	Members []datadir.Member `json:"members,omitempty"`
 }
 
-// Claim says that a cluster with a leader has a member at this node's address.
-type Claim struct {
-	// Leader is the cluster address of the leader, and Member the id of that member.
-	Leader, Member string
-	// Members are all members. It is empty if the leader does not name them to this node.
-	Members []datadir.Member
+// Claim returns what the Notice claims. from is the ID of its sender. It returns nil if the Notice does not list the sender as a member: a
+// node that has been removed does not speak for the cluster.
+func (n *Notice) Claim(from string) *datadir.Claim {
+	if !hasMember(n.Members, from) {
+		return nil
+	}
+	return &datadir.Claim{Sender: n.Sender, Member: n.Member, Members: n.Members}
+}
+
+func hasMember(members []datadir.Member, id string) bool {
+	return slices.ContainsFunc(members, func(m datadir.Member) bool { return m.ID == id })
 }
 
 // Options configure a Watch. All fields are required.
@@ -58,9 +65,11 @@ type Options struct {
 	PingKind byte
 	// Wait is how long the node listens if no node of a cluster connects.
 	Wait time.Duration
-	// Ask returns the membership as it is known to the node at an address (link.To). It fails unless a majority confirms that the asked
-	// node leads.
-	Ask func(ctx context.Context, l *link.Link, to string) ([]datadir.Member, error)
+	// NeedsLeader says that only the leader of a cluster can claim this node. Otherwise any member can.
+	NeedsLeader bool
+	// Ask returns the membership as it is known to the node at an address (link.To). With mustLead, it fails unless a majority confirms
+	// that the asked node leads.
+	Ask func(ctx context.Context, l *link.Link, to string, mustLead bool) ([]datadir.Member, error)
 }
 
 // Watch is the cluster port of a node that is about to create a cluster. Its methods may be called from any goroutine.
@@ -77,11 +86,11 @@ type Watch struct {
 
 	mu      sync.Mutex
 	asking  map[hint]chan struct{} // each channel is closed when the query for its hint has finished
-	claim   *Claim
+	claim   *datadir.Claim
 	claimed chan struct{} // closed when claim is set
 }
 
-// hint names a node that may be the leader. member is the ID that the named node expects at this node's address. It is empty if the hint is
+// hint names a node that may be a member. member is the ID that the named node expects at this node's address. It is empty if the hint is
 // a guess; see noteHello.
 type hint struct{ node, addr, member string }
 
@@ -118,7 +127,7 @@ func (w *Watch) Caller() string {
 
 // Await returns the first claim, or nil if there is none when the wait is over. The wait is measured from the call to Listen, so a second
 // call usually returns at once. It returns an error if ctx ends.
-func (w *Watch) Await(ctx context.Context) (*Claim, error) {
+func (w *Watch) Await(ctx context.Context) (*datadir.Claim, error) {
 	err := w.sleep(ctx, w.options.Wait)
 	if err == nil && w.Caller() != "" {
 		err = w.sleep(ctx, waitFactor*w.options.Wait)
@@ -170,21 +179,49 @@ func (w *Watch) noteHello(from net.Addr, clusterID, nodeID string) {
 	w.follow(hint{node: nodeID, addr: net.JoinHostPort(host, port)})
 }
 
-// handleCall accepts a Notice, answers a ping while a hint is needed, and refuses all other calls.
-func (w *Watch) handleCall(_ context.Context, from string, kind byte, group int, body []byte) ([]byte, error) {
-	if kind == w.options.PingKind && group == 0 && w.needsHint() {
-		return nil, nil
+// handleCall accepts a Notice, answers a ping while a hint is needed, and refuses all other calls. The caller's address is a hint.
+func (w *Watch) handleCall(ctx context.Context, from string, kind byte, group int, body []byte) ([]byte, error) {
+	<-w.opened
+	if kind == w.options.NoticeKind {
+		return nil, w.handleNotice(from, body)
 	}
-	if kind != w.options.NoticeKind {
+	if !w.needsHint() {
 		return nil, errRefused
 	}
+	if addr := link.Caller(ctx).Addr; addr != "" {
+		w.follow(hint{node: from, addr: addr})
+	}
+	if kind == w.options.PingKind && group == 0 {
+		return nil, nil
+	}
+	return nil, errRefused
+}
+
+// handleNotice takes a Notice as a claim if that is enough, and otherwise as a hint.
+func (w *Watch) handleNotice(from string, body []byte) error {
 	var notice Notice
 	if err := json.Unmarshal(body, &notice); err != nil {
-		return nil, err
+		return err
 	}
-	<-w.opened
-	w.follow(hint{node: from, addr: notice.Leader, member: notice.Member})
-	return nil, nil
+	host, _, _ := net.SplitHostPort(notice.Sender)
+	w.caller.Store(&host)
+	claim := notice.Claim(from)
+	if claim == nil || w.options.NeedsLeader {
+		w.follow(hint{node: from, addr: notice.Sender, member: notice.Member})
+		return nil
+	}
+	w.accept(claim)
+	return nil
+}
+
+// accept records a claim, unless it is nil or there already is a claim.
+func (w *Watch) accept(claim *datadir.Claim) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if claim != nil && w.claim == nil {
+		w.claim = claim
+		close(w.claimed)
+	}
 }
 
 // needsHint reports whether a node of a cluster has connected, and there is no claim yet.
@@ -222,32 +259,30 @@ func (w *Watch) follow(h hint) {
 	w.asking[h] = done
 	w.running.Go(panics.Guard(w.options.Link.Fatal, func() {
 		defer close(done)
-		claim := w.ask(h)
+		w.accept(w.ask(h))
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		delete(w.asking, h)
-		if claim != nil && w.claim == nil {
-			w.claim = claim
-			close(w.claimed)
-		}
 	}))
 }
 
-// ask queries the node that a hint names. It returns nil unless that node leads a cluster that has a member at this node's address.
-func (w *Watch) ask(h hint) *Claim {
+// ask queries the node that a hint names. It returns nil unless that node may claim this one, and its cluster has a member at this
+// node's address.
+func (w *Watch) ask(h hint) *datadir.Claim {
 	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
 	defer cancel()
-	members, err := w.options.Ask(ctx, w.link, link.To(h.node, h.addr))
-	if err != nil {
+	members, err := w.options.Ask(ctx, w.link, link.To(h.node, h.addr), w.options.NeedsLeader)
+	wasRemoved := len(members) > 0 && !hasMember(members, h.node)
+	if err != nil || wasRemoved {
 		return nil
 	}
 	for _, m := range members {
 		if m.ID == h.member || (h.member == "" && m.Addr == w.Addr()) {
-			return &Claim{Leader: h.addr, Member: m.ID, Members: members}
+			return &datadir.Claim{Sender: h.addr, Member: m.ID, Members: members}
 		}
 	}
 	if len(members) == 0 && h.member != "" {
-		return &Claim{Leader: h.addr, Member: h.member}
+		return &datadir.Claim{Sender: h.addr, Member: h.member}
 	}
 	return nil
 }

@@ -177,7 +177,10 @@ func (m *Members) Save(spawn func(func())) {
 	if len(servers) > 0 && !same && m.saving.CompareAndSwap(false, true) {
 		spawn(func() {
 			defer m.saving.Store(false)
-			m.Dir.TrySave(m.Log, func(id *datadir.Identity) { id.Members = datadir.Members(servers) })
+			m.Dir.TrySave(m.Log, func(id *datadir.Identity) {
+				id.Members = datadir.Members(servers)
+				id.Provisional = id.Provisional && len(servers) == 1
+			})
 		})
 	}
 }

@@ -48,7 +48,7 @@ type PeersConfig struct {
 
 	// LastAnswer returns when a member last answered one of Raft's messages.
 	LastAnswer func(raft.ServerID) time.Time
-	// Recall is called on the leader of group 0 when a node with another ID answers at a member's address; see package recall.
+	// Recall is called in group 0 when another node or another cluster answers at a member's address; see package recall.
 	Recall func(context.Context, raft.Server)
 }
 
@@ -118,7 +118,8 @@ func (p *Peers) RequestAll() {
 			ctx, cancel := context.WithTimeout(p.Tasks.Context(), protocol.StatusInterval)
 			defer cancel()
 			s, err := p.Request(ctx, peer)
-			if leads && p.Self.Group == 0 && errors.Is(err, link.ErrWrongNode) {
+			isStranger := errors.Is(err, link.ErrWrongNode) || errors.Is(err, link.ErrCluster)
+			if isStranger && p.Self.Group == 0 {
 				p.Recall(ctx, peer)
 			}
 			if err == nil && !leads {

@@ -65,6 +65,9 @@ func (f *Loader) Choose(s cluster.Start) (*cluster.FirstData, error) {
 		return f.chooseDump(s)
 	case s.Member:
 		return nil, f.checkRestored(s.Origin)
+	case s.Joins && f.options.Config.Get("join") == "":
+		return nil, fmt.Errorf("directory %s is returning to a cluster that has a member at this address, and --restore creates a new "+
+			"cluster: leave out --restore, or stop all nodes of that cluster and choose an empty --dir", f.options.Config.Get("dir"))
 	case s.Joins:
 		return nil, errors.New("--restore creates a new cluster, and --join makes this node a member of an existing one: " +
 			"start the first node with --restore alone, and the others with --join alone. They get the data from the first")

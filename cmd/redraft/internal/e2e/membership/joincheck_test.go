@@ -31,3 +31,47 @@ func testWrongPasswordLeavesNoMember(t *harness.T) {
 	second.Args = append(second.Args, "--requirepass", "PASSWORD")
 	redistest.Eventually(t, "the second node to be ready", second.Start().Logs("ready for clients"))
 }
+
+// TestStartAfterPasswordChange: CONFIG SET changes no node's flags. Each member must be able to start with them, even without its
+// directory, and must then use the password of the cluster.
+func TestStartAfterPasswordChange(t *testing.T) { harness.Simulated(t, testStartAfterPasswordChange) }
+
+func testStartAfterPasswordChange(t *harness.T) {
+	var nodes []*harness.Node
+	for _, name := range []string{"n1", "n2", "n3"} {
+		p := withUsualClusterPort(t, t.NewNode(name))
+		p.Args = append(p.Args, "--requirepass", "OLD", "--node-id", name)
+		if len(nodes) > 0 {
+			p.Args = append(p.Args, "--join", nodes[0].Addr)
+		}
+		nodes = append(nodes, p.Start().Ready())
+	}
+	first, p := nodes[0], nodes[2]
+	t.MustRun("status", "-p", first.Port(), "-a", "OLD", "--wait", "1m")
+	t.MustRun("cli", "-p", first.Port(), "-a", "OLD", "SET", "k", "v")
+	t.MustRun("cli", "-p", first.Port(), "-a", "OLD", "CONFIG", "SET", "requirepass", "NEW")
+	for _, stop := range []func(){p.Stop, func() { p.Emptied() }} {
+		stop()
+		redistest.Eventually(t, "the node to be ready", p.Start().Logs("ready for clients"))
+		t.ExpectRun(0, "cli -a NEW -p "+p.Port()+" GET k", "v")
+		p.ExpectError("WRONGPASS", "AUTH", "OLD")
+	}
+	redistest.Eventually(t, "the warning", p.Logs("requirepass in this node's configuration has no effect"))
+
+	t.MustRun("cli", "-p", first.Port(), "-a", "NEW", "CONFIG", "SET", "requirepass", "")
+	p.Stop()
+	p.Start().Ready().Expect([]string{"k"}, []string{"v"})
+}
+
+// TestPasswordAddedToMember: an operator adds requirepass to a member of a cluster that has data and no password. That does not protect the
+// data, so the node must not start.
+func TestPasswordAddedToMember(t *testing.T) { harness.Simulated(t, testPasswordAddedToMember) }
+
+func testPasswordAddedToMember(t *harness.T) {
+	nodes := t.StartCluster(3)
+	nodes[0].Must("SET", "k", "v")
+	nodes[2].Stop()
+	for range 2 {
+		nodes[2].RefusedWith([]string{"--requirepass", "PASSWORD"}, "has no such password")
+	}
+}

@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
-// hearingNoCall lets a node create a cluster at once, as a node that is cut off from its old cluster does after its wait.
+// hearingNoCall lets a node create a cluster at once, and ignore the members of its old cluster.
 func hearingNoCall(p *harness.Node) *harness.Node {
 	p.Env = append(p.Env, cmdline.FirstWaitVariable+"=0s")
 	return p
@@ -55,14 +55,7 @@ func testEmptiedFirstNodeOfStoppedCluster(t *harness.T) {
 	nodes := t.StartCluster(3)
 	nodes[0].Must("SET", "k", "before")
 	harness.Agree(t, nodes)
-	for _, p := range nodes[1:] {
-		redistest.Eventually(t, p.Name+" to save the members", func() error {
-			if b, _ := os.ReadFile(filepath.Join(p.Dir(), "node.json")); strings.Count(string(b), `"voter"`) != len(nodes) {
-				return errors.New(string(b))
-			}
-			return nil
-		})
-	}
+	awaitSavedMembers(t, nodes)
 	nodes[1].Kill()
 	nodes[2].Kill()
 	nodes[0].Emptied()
@@ -72,6 +65,96 @@ func testEmptiedFirstNodeOfStoppedCluster(t *harness.T) {
 	for _, p := range nodes {
 		p.Ready().Expect([]string{"k"}, []string{"before"})
 	}
+}
+
+// awaitSavedMembers waits until each node has all nodes as voters in its node.json.
+func awaitSavedMembers(t *harness.T, nodes []*harness.Node) {
+	t.Helper()
+	for _, p := range nodes {
+		redistest.Eventually(t, p.Name+" to save the members", func() error {
+			if b, _ := os.ReadFile(filepath.Join(p.Dir(), "node.json")); strings.Count(string(b), `"voter"`) != len(nodes) {
+				return errors.New(string(b))
+			}
+			return nil
+		})
+	}
+}
+
+// TestEmptiedFirstNodeWithoutLeader: only one other member runs. The emptied node must wait, also if it has a backup to restore.
+func TestEmptiedFirstNodeWithoutLeader(t *testing.T) {
+	harness.Simulated(t, testEmptiedFirstNodeWithoutLeader)
+}
+
+func testEmptiedFirstNodeWithoutLeader(t *harness.T) {
+	nodes := t.StartCluster(3)
+	first, usual := nodes[0], nodes[0].Args
+	file := filepath.Join(t.TempDir(), "backup.rdb")
+	t.MustRun("backup", "--from", first.Addr, file)
+	first.Must("SET", "k", "before")
+	harness.Agree(t, nodes)
+	nodes[1].Kill()
+
+	first.Args = slices.Concat(usual, []string{"--restore", file})
+	redistest.Eventually(t, "the advice", first.Emptied().Start().Logs("does not serve a new cluster"))
+	first.Args = usual
+	redistest.Eventually(t, "the node to wait", first.Emptied().Start().Logs("this node joins that cluster"))
+	first.AwaitInfo("raft_wait_reason", "the node cannot join its cluster: the cluster has no leader; its log has the details")
+	first.ExpectError("LOADING", "SET", "k", "lost")
+	nodes[1].Start()
+	first.Ready().Expect([]string{"k"}, []string{"before"})
+}
+
+// startSecondMaster returns a cluster whose nodes have all stopped. Then its first node was emptied, and has created a new cluster.
+func startSecondMaster(t *harness.T) []*harness.Node {
+	nodes := t.StartCluster(3)
+	nodes[0].Must("SET", "k", "before")
+	harness.Agree(t, nodes)
+	awaitSavedMembers(t, nodes)
+	nodes[1].Kill()
+	nodes[2].Kill()
+	nodes[0].Emptied().Start().Ready()
+	return nodes
+}
+
+// TestEmptySecondMaster: the old members start after the emptied node has created a cluster. Although their --join names that node, they
+// must start, and it must return to them.
+func TestEmptySecondMaster(t *testing.T) { harness.Simulated(t, testEmptySecondMaster) }
+
+func testEmptySecondMaster(t *harness.T) {
+	nodes := startSecondMaster(t)
+	nodes[0].Must("SAVE") // the node must not take its dump.rdb for the rest of a lost member
+	nodes[1].Start()
+	redistest.Eventually(t, "the node to wait", nodes[0].Logs("this node joins that cluster"))
+	nodes[0].ExpectError("LOADING", "SET", "k", "lost")
+	nodes[2].Start()
+	for _, p := range nodes {
+		p.Ready().Expect([]string{"k"}, []string{"before"})
+	}
+	harness.AwaitVoters(t, nodes[0], 3)
+}
+
+// TestSecondMasterWithData: the emptied node has acknowledged a write when an old member contacts it. It must stop for good, and keep the
+// write until the operator decides. The member has no --join, so it makes contact only when it runs.
+func TestSecondMasterWithData(t *testing.T) { harness.Simulated(t, testSecondMasterWithData) }
+
+func testSecondMasterWithData(t *harness.T) {
+	nodes := startSecondMaster(t)
+	first, member := nodes[0], nodes[1]
+	first.Must("SET", "k", "meanwhile")
+	join := slices.Index(member.Args, "--join")
+	member.Args = slices.Delete(member.Args, join, join+2)
+	member.Start()
+	if status := first.Wait(); status != 1 {
+		t.Fatalf("status %d:\n%s", status, first.LogText())
+	}
+	member.Kill()
+	first.RefusedWith(nil, "an older cluster has a member", "keys (1)", "redraft fork")
+
+	t.MustRun("fork", "--dir", first.Dir(), "rescued")
+	first.Start().Ready()
+	member.Start()
+	first.AwaitOutput("belongs to another cluster", 4)
+	first.Expect([]string{"k"}, []string{"meanwhile"})
 }
 
 // TestEmptiedFounder: the nodes have bootstrap-expect and fixed ids, as in Kubernetes. The node that created the cluster is emptied.

@@ -167,8 +167,8 @@ func testRefusedJoin(t *harness.T) {
 	}
 }
 
-// TestRefusedParameters: a node must use the values of the cluster, and warn if its flags have different ones. A different
-// password must be an error.
+// TestRefusedParameters: a node must use the values of the cluster, and warn if its flags have different ones. A password that
+// was changed only in the flags must be an error.
 func TestRefusedParameters(t *testing.T) { harness.Simulated(t, testRefusedParameters) }
 
 func testRefusedParameters(t *harness.T) {
@@ -187,7 +187,8 @@ func testRefusedParameters(t *harness.T) {
 		t.Errorf("CONFIG GET returned %v, %v, want the value 7", answer, err)
 	}
 	p.Stop()
-	p.RefusedWith(nil, "requirepass", "CONFIG SET")
+	p.Start().Ready().Stop() // the flag is only outdated
+	p.RefusedWith([]string{"--requirepass", "third"}, "requirepass", "CONFIG SET")
 	p.Args = append(p.Args, "--requirepass", "second", "--hash-max-listpack-entries", "8")
 	p.Start().Ready().Stop()
 	if !strings.Contains(p.LogText(), "CONFIG SET hash-max-listpack-entries") {
