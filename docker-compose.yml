@@ -25,8 +25,8 @@ x-node: &node
     - --protected-mode=no
     - --http-port=8080
     - --http-console=yes
-    - --requirepass=${REDRAFT_PASSWORD:-}
   environment:
+    REDRAFT_REQUIREPASS: ${REDRAFT_PASSWORD:-}
     REDRAFT_CLUSTER_SECRET: ${REDRAFT_CLUSTER_SECRET:-change-me}
   networks:
     default:

@@ -22,6 +22,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/secretargs"
 )
 
 // maxDevNodes is the largest number of nodes that dev starts.
@@ -216,7 +217,9 @@ func devHTTP(host string, i, basePort int, out *devOutput) []string {
 // startChild starts a node that writes to out. The node has a process group of its own, so Ctrl-C only reaches dev, which then
 // stops the nodes.
 func startChild(name, program string, words []string, out *devOutput) (*child, error) {
-	c := &child{name: name, cmd: exec.Command(program, words...), gone: make(chan struct{})}
+	shown, variables := secretargs.Hide(words)
+	c := &child{name: name, cmd: exec.Command(program, shown...), gone: make(chan struct{})}
+	c.cmd.Env = append(os.Environ(), variables...)
 	c.line = shellescape.Quote(os.Args[0]) + " " + shellescape.QuoteCommand(words) // the program need not be in PATH
 	c.cmd.SysProcAttr = childAttributes()
 	r, w := io.Pipe()

@@ -4,16 +4,19 @@
 //	redraft SUBCOMMAND        run a tool; `redraft help` lists them
 //
 // The node itself is package server/node, and the command line is package internal/subcommands. This package adds what belongs to a
-// process: signals, the pidfile, systemd, the garbage collector's settings, restarts by exec, and `redraft dev`.
+// process: signals, the pidfile, systemd, the garbage collector's settings, secrets in the process list, restarts by exec, and
+// `redraft dev`.
 package main
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"log/slog"
 	"os"
+	"os/signal"
 	"syscall"
 	"time"
 
@@ -28,7 +31,13 @@ import (
 // Only tests override it with a linker flag.
 var version = node.Version
 
-func main() { os.Exit(newProgram().Main(os.Args[1:])) }
+func main() {
+	if err := hideOwnSecrets(); err != nil {
+		fmt.Fprint(os.Stderr, cmdline.ErrorText(err))
+		os.Exit(1)
+	}
+	os.Exit(newProgram().Main(os.Args[1:]))
+}
 
 // newProgram returns the program with the environment of this process.
 func newProgram() *subcommands.Program {
@@ -42,6 +51,8 @@ func serve(line *cmdline.Line) error {
 	if mustDetach(line.Node.Config) {
 		return detach()
 	}
+	// As in Redis, a node survives a closed terminal, a log rotation script, and a program that stops reading its log.
+	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
 	err := line.OpenLog(os.Stdout)
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/daemon"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/secretargs"
 	"github.com/redraftdb/redraft/server/config"
 )
 
@@ -36,7 +37,7 @@ func mustDetach(c *config.Config) bool {
 
 // detach starts the node in the background. If the node exits during startup, detach returns the node's error.
 func detach() error {
-	output, err := daemon.Detach()
+	output, err := daemon.Detach(secretargs.Hide(os.Args[1:]))
 	message, fromNode := strings.CutPrefix(output, "redraft: ")
 	switch {
 	case err != nil && fromNode:
@@ -74,19 +75,19 @@ func untilSignal(stderr io.Writer) context.Context {
 	return ctx
 }
 
-// restartWith returns the function for node.Process.Exec. Outside tests, exec is syscall.Exec.
-func restartWith(exec func(program string, args, environment []string) error, stderr io.Writer) func(cause error, join string) error {
+// restartWith returns the function for node.Process.Exec.
+func restartWith(exec execFunc, stderr io.Writer) func(cause error, join string) error {
 	return func(cause error, join string) error {
 		program, err := os.Executable()
 		if err != nil {
 			return err
 		}
 		_, _ = fmt.Fprintln(stderr, "redraft: "+cmdline.OneLine(cause.Error())+"; this node restarts by itself")
-		args := slices.Clone(os.Args)
+		args := slices.Clone(os.Args[1:])
 		if join != "" {
 			args = append(args, "--join", join)
 		}
-		return exec(program, args, os.Environ())
+		return execHidden(exec, program, args)
 	}
 }
 

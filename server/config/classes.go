@@ -53,13 +53,18 @@ func (d *Directive) markInvalid(err error) {
 	}
 }
 
+// MayHoldSecret reports whether the value of a parameter may be a password or another secret, which must not be shown.
+func MayHoldSecret(p *parameter.Spec) bool {
+	return (p.Is(parameter.Secret) && p.Name != includeDirective) || p.Is(parameter.Sensitive)
+}
+
 // String returns the name and the value. It leaves out values that may be passwords.
 func (d *Directive) String() string {
 	p := d.Parameter
 	switch {
 	case p == nil || (d.written == "" && d.Class == Invalid):
 		return d.Name
-	case (p.Is(parameter.Secret) && p.Name != includeDirective) || p.Is(parameter.Sensitive):
+	case MayHoldSecret(p):
 		return d.Name + " …"
 	case p.Is(parameter.Discreet) && d.Class == Invalid:
 		return d.Name + " …"

@@ -9,6 +9,9 @@ import (
 // SecretVariable is the environment variable from which the redraft command takes the cluster secret, if no parameter gives one.
 const SecretVariable = "REDRAFT_CLUSTER_SECRET"
 
+// PasswordVariable is the environment variable from which the redraft command takes requirepass, if no file or flag sets it.
+const PasswordVariable = "REDRAFT_REQUIREPASS"
+
 // FromMap returns a Config in which the given parameters are set. values maps names to values, in the form that Set takes. The error names
 // each value that is rejected.
 func FromMap(values map[string]string) (*Config, error) {

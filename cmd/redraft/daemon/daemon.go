@@ -5,7 +5,8 @@
 // would kill the new program.
 //
 // After Detach, the node's standard error is a pipe to the command that called Detach. That command therefore sees the error if the node
-// exits, and the pipe stays open across an exec. Started writes startedMark to the pipe, and replaces the pipe with /dev/null.
+// exits, and the pipe stays open across an exec. Started writes startedMark to the pipe, and replaces the pipe with /dev/null. The node
+// must ignore SIGPIPE, because the command may be interrupted.
 package daemon
 
 import (
@@ -17,7 +18,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"os/signal"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -41,13 +42,14 @@ func Supervised(mode string) bool { return mode != "no" && os.Getenv(socketVaria
 
 // Detach starts this program again in the background, in a session of its own and without a terminal. It waits until that process has
 // started or exited, and returns what the process has written to its standard error. The error is nil if the process has started.
-func Detach() (output string, err error) {
+// The process gets args, and the environment of this process plus variables.
+func Detach(args, variables []string) (output string, err error) {
 	program, err := os.Executable()
 	if err != nil {
 		return "", err
 	}
-	cmd := exec.Command(program, os.Args[1:]...)
-	cmd.Env = append(os.Environ(), detachedVariable+"=1")
+	cmd := exec.Command(program, args...)
+	cmd.Env = slices.Concat(os.Environ(), variables, []string{detachedVariable + "=1"})
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	pipe, err := cmd.StderrPipe()
 	if err == nil {
@@ -88,9 +90,6 @@ func NewNotifier(mode string, log *slog.Logger) *Notifier {
 		n.socket = os.Getenv(socketVariable)
 	} else if mode == "systemd" {
 		log.Warn("supervised is systemd, but " + socketVariable + " is not set: a unit for this node needs Type=notify")
-	}
-	if Detached() {
-		signal.Ignore(syscall.SIGPIPE) // the command that reads the standard error may have been interrupted
 	}
 	return n
 }

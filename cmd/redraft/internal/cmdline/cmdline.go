@@ -110,6 +110,9 @@ func Parse(args []string, getenv func(string) string) (*Line, error) {
 	if err := l.readMaintenance(getenv); err != nil {
 		return nil, err
 	}
+	if err := l.readPassword(getenv); err != nil {
+		return nil, err
+	}
 	l.readEnvironment(getenv)
 	l.Node.Process.Reload = func() (*config.Config, error) {
 		again, err := Parse(args, getenv)

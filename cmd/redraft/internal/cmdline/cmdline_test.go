@@ -178,3 +178,18 @@ func TestMaintenanceVariable(t *testing.T) {
 		}
 	}
 }
+
+// TestPasswordVariable: the variable counts like a flag, unless requirepass is set in another way.
+func TestPasswordVariable(t *testing.T) {
+	t.Parallel()
+	environment := func(name string) string { return map[string]string{config.PasswordVariable: "variable"}[name] }
+	for args, want := range map[string]string{"": "variable", "--requirepass flag": "flag", "--requirepass=": ""} {
+		line, err := Parse(strings.Fields(args), environment)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c := line.Node.Config; c.Get("requirepass") != want || !c.Given("requirepass") {
+			t.Errorf("with %q, the password is %q, want %q", args, c.Get("requirepass"), want)
+		}
+	}
+}

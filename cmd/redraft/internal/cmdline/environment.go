@@ -34,6 +34,15 @@ func (l *Line) readMaintenance(getenv func(string) string) error {
 	return nil
 }
 
+// readPassword applies config.PasswordVariable, unless it is empty or the configuration sets requirepass.
+func (l *Line) readPassword(getenv func(string) string) error {
+	password := getenv(config.PasswordVariable)
+	if password == "" || l.Node.Config.Given("requirepass") {
+		return nil
+	}
+	return l.Node.Config.Set("requirepass", password)
+}
+
 // readEnvironment reads the settings for tests, and the cluster secret unless a parameter sets it. The node reads the AWS
 // variables itself.
 func (l *Line) readEnvironment(getenv func(string) string) {

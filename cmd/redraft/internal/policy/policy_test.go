@@ -146,6 +146,8 @@ func programImports() map[string][]string {
 			"cluster/fileutil", "cmd/redraft/*"},
 		"cmd/redraft/internal/dial": {"server/resp/client"},
 
+		"cmd/redraft/internal/secretargs": {"cmd/redraft/internal/cli", "server/config"},
+
 		"cmd/redraft/internal/encryption":                nil,
 		"cmd/redraft/internal/encryption/encryptiontest": nil,
 		"cmd/redraft/internal/objects":                   nil,

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/secretargs"
 )
 
 // withFlagsOf adds the flag --flags-of to a subcommand whose arguments are those of a node. If the flag is given, run gets the arguments
@@ -43,7 +44,21 @@ func argumentsOf(pid uint) ([]string, error) {
 	if !isSameFile(process+"/cwd", ".") {
 		return nil, fmt.Errorf("that process has another working directory: run `cd %s/cwd` first", process)
 	}
-	return strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")[1:], nil
+	environment, err := os.ReadFile(process + "/environ")
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the environment of that process: %w", err)
+	}
+	variables := map[string]string{}
+	for _, assignment := range splitAtZeros(environment) {
+		name, value, _ := strings.Cut(assignment, "=")
+		variables[name] = value
+	}
+	return secretargs.Reveal(splitAtZeros(line)[1:], func(name string) string { return variables[name] })
+}
+
+// splitAtZeros returns the strings of a file in /proc, each of which ends with a zero byte.
+func splitAtZeros(content []byte) []string {
+	return strings.Split(strings.TrimSuffix(string(content), "\x00"), "\x00")
 }
 
 func isSameFile(a, b string) bool {

@@ -110,11 +110,8 @@ func testSeveralMachines(t *harness.T) {
 			secret, _, _ := t.Execute(nil, "openssl", "rand", "-hex", "32")
 			var nodes []*harness.Node
 			for i, m := range machines {
-				command := commands[i]
-				if password == "" {
-					command = strings.Replace(command, " --requirepass PASSWORD", "", 1)
-				}
-				p := newMachineNode(t, m, command)
+				p := newMachineNode(t, m, commands[i])
+				p.Env = append(p.Env, "REDRAFT_REQUIREPASS="+password)
 				if err := os.WriteFile(filepath.Join(filepath.Dir(p.Log), "secret"), []byte(secret), 0o600); err != nil {
 					t.Fatal(err)
 				}
@@ -190,6 +187,7 @@ func testNewAddresses(t *harness.T) {
 			moved.Args[j] = strings.Replace(a, filepath.Dir(moved.Log), dir, 1)
 		}
 		p.Args = moved.Args
+		p.Env = append(p.Env, "REDRAFT_REQUIREPASS=PASSWORD")
 		p.Start()
 	}
 	for _, p := range nodes {

@@ -80,3 +80,49 @@ func testTimerSlack(t *harness.T) {
 		}
 	}
 }
+
+// expectHidden checks that a process has a hidden argument, and does not show the word SECRET.
+func expectHidden(t *harness.T, pid string) {
+	t.Helper()
+	line, err := os.ReadFile("/proc/" + pid + "/cmdline")
+	if err != nil || strings.Contains(string(line), "SECRET") || !strings.Contains(string(line), "(hidden)") {
+		t.Errorf("the command line is %q (error %v)", line, err)
+	}
+}
+
+// awaitPid waits until a node accepts the password SECRET, and returns its process ID.
+func awaitPid(t *harness.T, p *harness.Node) string {
+	t.Helper()
+	t.MustRun("ping", "-p", p.Port(), "--ready", "--wait", "1m")
+	_, rest, _ := strings.Cut(t.MustRun("cli", "-p", p.Port(), "-a", "SECRET", "INFO", "server"), "process_id:")
+	pid, _, _ := strings.Cut(rest, "\r")
+	return pid
+}
+
+// TestSecretsLeaveProcessList: the secrets must be in force, and no process may show them, however it was started.
+func TestSecretsLeaveProcessList(t *testing.T) { harness.Processes(t, testSecretsLeaveProcessList) }
+
+func testSecretsLeaveProcessList(t *harness.T) {
+	secrets := []string{"--requirepass=SECRET", "--cluster-secret", "A SECRET", "--masterauth", "SECRET"}
+	dev, nodes := newDev(t, append([]string{"--nodes", "1", "--"}, secrets...)...)
+	dev.Start()
+	first := nodes[0]
+	expectHidden(t, awaitPid(t, first))
+	expectHidden(t, strconv.Itoa(dev.Pid()))
+
+	p := t.NewNode("node", secrets...).Start()
+	expectHidden(t, awaitPid(t, p))
+	t.MustRun("cli", "-p", p.Port(), "-a", "SECRET", "REPLICAOF", "127.0.0.1", first.Port())
+	redistest.Eventually(t, "the node to join after an exec", p.Logs("has joined"))
+	expectHidden(t, awaitPid(t, p))
+	t.ExpectRun(1, fmt.Sprint("recover --flags-of ", p.Pid()), "is used by another process") // and not that a secret is missing
+
+	daemon := t.NewNode("daemon", append(secrets, "--daemonize", "--logfile", os.DevNull)...)
+	t.MustRun(daemon.Args...)
+	defer t.Redraft("cli", "-p", daemon.Port(), "-a", "SECRET", "SHUTDOWN", "NOSAVE", "NOW")
+	expectHidden(t, awaitPid(t, daemon))
+
+	waiting := t.StartSubcommand("status", "-u", "redis://:SECRET@"+t.NewNode("absent").Addr, "--wait", "1m")
+	waiting.AwaitOutput("waiting", 1)
+	expectHidden(t, strconv.Itoa(waiting.Pid()))
+}

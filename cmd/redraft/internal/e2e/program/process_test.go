@@ -54,6 +54,36 @@ func testStopSignals(t *harness.T) {
 	} else {
 		t.MustRun("check", files[0])
 	}
+	if info, err := os.Stat(filepath.Join(p.Dir(), "dump.rdb")); err != nil || info.Mode().Perm()&0o007 != 0 {
+		t.Errorf("dump.rdb is %v, %v: other users must not read the passwords in it", info, err)
+	}
+}
+
+// TestIgnoredSignals: a node must survive SIGHUP, and the end of the program that reads its log.
+func TestIgnoredSignals(t *testing.T) { harness.Processes(t, testIgnoredSignals) }
+
+func testIgnoredSignals(t *harness.T) {
+	t.NeedsRealTime("signals")
+	p := t.NewNode("node")
+	cmd := t.Command(t.Program(), p.Args...)
+	log, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = cmd.Process.Kill() }() // in case the test fails
+	redistest.Eventually(t, "a write", func() error {
+		_, err := p.Ask("SET", "k", "v")
+		return err
+	})
+	// The node logs why it shuts down. Either signal would end it with another status.
+	err = errors.Join(log.Close(), cmd.Process.Signal(syscall.SIGHUP))
+	p.Must("SET", "k", "w")
+	if err := errors.Join(err, cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil {
+		t.Error(err)
+	}
 }
 
 // TestUnwritablePidfile: a node must start although it cannot write its pidfile, and say so.
