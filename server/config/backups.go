@@ -45,7 +45,8 @@ func checkFileName(value string) (string, error) {
 	if strings.ContainsAny(value, `/\`) || value == "." || value == ".." {
 		return "", errors.New("dbfilename can't be a path, just a filename")
 	}
-	ownFiles := []string{"LOCK", "node.json", "group-", "dump.written", "restore.tmp", "restore.parts", "bucket.json", "password.seen"}
+	ownFiles := []string{"LOCK", "node.json", "group-", "dump.written", "restore.tmp", "restore.parts", "bucket.json",
+		"known-users", "password.seen"}
 	for _, reserved := range ownFiles {
 		if strings.HasPrefix(value, reserved) {
 			return "", errors.New("the data directory has a file of its own with such a name")
