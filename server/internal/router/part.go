@@ -242,11 +242,14 @@ func (t *copyTarget) awaitTurn() {
 	if !core.IsClosed(turn.done) {
 		started := time.Now()
 		ctx := c.Deadline.Begin(time.Until(turn.until))
+		input := c.inputWatcher(true)
+		input.Watch()
 		select {
 		case <-turn.done:
 		case <-t.copy.Ctx.Done():
 		case <-ctx.Done():
 		}
+		input.Unwatch()
 		if ctx.Err() == context.DeadlineExceeded {
 			c.Delays.Add(started)
 		}

@@ -31,7 +31,11 @@ func (r *Request) pauseIfRefused(call *Call) {
 		r.refuseRest()
 		return
 	}
-	if !r.awaitChange(call) {
+	input := c.inputWatcher(call.has(writes) && !call.isBlocking())
+	input.Watch()
+	mayRetry := r.awaitChange(call)
+	input.Unwatch()
+	if !mayRetry {
 		r.giveUp(call.group)
 		return
 	}

@@ -163,3 +163,25 @@ func testTTLAfterBlockingCommand(t *harness.T) {
 		}
 	}
 }
+
+// TestSamplesDuringFailover: samples that wait for an election keep the times of their arrivals.
+func TestSamplesDuringFailover(t *testing.T) { harness.AlwaysSimulated(t, testSamplesDuringFailover) }
+
+func testSamplesDuringFailover(t *harness.T) {
+	nodes := t.StartCluster(3)
+	places := replicatedPlaces(t, nodes)
+	c := places[1].connect()
+	time.Sleep(2 * time.Second) // until the leader has reported the time
+	places[0].node.Kill()
+	const count = 4 * samples
+	for range count {
+		c.send("TS.ADD", "series", "*", "1")
+		time.Sleep(interval)
+	}
+	for range count {
+		c.receive()
+	}
+	if stored := elements(c.do("TS.RANGE", "series", "-", "+")); len(stored) != count {
+		t.Errorf("%d of %d samples are stored: %v", len(stored), count, stored)
+	}
+}
