@@ -342,3 +342,19 @@ func TestDismissalFails(t *testing.T) {
 		l.wantLength("jobs", "1")
 	})
 }
+
+// BenchmarkEnter measures what the gate costs a queue whose clients are all on the leader.
+func BenchmarkEnter(b *testing.B) {
+	l := &leader{m: fsm.New(), term: 1}
+	l.apply(fsm.SetLevel(fsm.NewestLevel))
+	gate := presence.NewGate(l, l.m)
+	for name, proposed := range map[string][]byte{"push": item("LPUSH jobs 1"), "pop": l.blocking("leader", "", "BRPOP jobs 5")} {
+		b.Run(name, func(b *testing.B) {
+			items := [][]byte{proposed}
+			b.ReportAllocs()
+			for b.Loop() {
+				gate.Enter(items)
+			}
+		})
+	}
+}
