@@ -16,6 +16,12 @@ func (m *Machine) Deliver(deliver func(p Publication) (receivers int)) {
 	messages.Of(m.core()).Deliver(deliver)
 }
 
+// An Audience stands in for the subscribers while the messages of a script or transaction are held back.
+type Audience = messages.Audience
+
+// SetAudience sets the functions that count and disconnect subscribers.
+func (m *Machine) SetAudience(a Audience) { messages.Of(m.core()).SetAudience(a) }
+
 // TellAfter suppresses the publications and keyspace events of all entries up to and including index. It is for entries that were already
 // in the log when the node started.
 func (m *Machine) TellAfter(index uint64) { messages.Of(m.core()).TellAfter(index) }

@@ -27,7 +27,6 @@ func TestWorkIsBounded(t *testing.T) {
 	if limit := testsize.Of(2_000_000, 0); limit > 0 { // otherwise the default applies
 		l.LimitWork(limit)
 	}
-	const refused = "-" + machinetest.ErrTooMuchWork + "\n"
 	store := append([]string{"SUNIONSTORE", "d"}, slices.Repeat([]string{"s"}, 20_000)...)
 	digest := l.M.DebugDigest()
 	if got := l.Ask(store...); !machinetest.IsTooMuchWork(got) {
@@ -45,7 +44,7 @@ func TestWorkIsBounded(t *testing.T) {
 	}
 	got := machinetest.Replies(l, [][]byte{fsm.Transaction(nil, nil,
 		[][]byte{machine.Item("SET", "a", "1"), machine.Item(store...), machine.Item("SET", "b", "1")})})
-	if machinetest.WithoutFigures(got) != "*3\n  +OK\n  "+refused+"  "+refused { // the work of the stopped command counts for the next one
+	if machinetest.WithoutFigures(got) != "-"+machinetest.ErrAbortedWork+"\n" || l.M.DebugDigest() != digest {
 		t.Errorf("transaction: got %.200s", got)
 	}
 }

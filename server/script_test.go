@@ -136,7 +136,7 @@ func TestScriptExceedsLimit(t *testing.T) {
 		t.Errorf("got %q, want a reply that contains %q", got, "lua-max-steps")
 	}
 	redistest.Eventually(t, "the script to end", func() bool { return other.do("ping") == "+PONG" })
-	other.expect("get x", "1")
+	other.expect("exists x", ":0")
 }
 
 // TestScriptEndsWithServer: a server that stops must also stop scripts that only read.

@@ -107,7 +107,8 @@ func TestSharedStateIsCopiedBeforeReply(t *testing.T) {
 
 		client.send("MULTI", "INCR k", loadLibraryLine("d"), "EXEC")
 		client.expectReplies("+OK", "+QUEUED", "+QUEUED",
-			"[:3 -ERR This command concerns all groups of the cluster, so it cannot be in a transaction that has keys]")
+			"-EXECABORT Transaction discarded because of: This command concerns all groups of the cluster, so it cannot be in a transaction that has keys")
+		client.expect("GET k", "2")
 	})
 }
 

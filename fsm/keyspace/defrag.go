@@ -121,6 +121,7 @@ func (db *Database) defragInside(ref Ref, limit int) int {
 
 // fork replaces the record at ref and its large value with writable copies, and returns the new record. Views keep the originals.
 func (db *Database) fork(ref Ref, l value.Large) Ref {
+	db.changing(ref)
 	n := ref.object()
 	moved := db.move(ref)
 	fork := db.objects.add(object{key: db.objects.items[n].key, value: l.Fork(&db.mem)})
@@ -135,9 +136,7 @@ func (db *Database) fork(ref Ref, l value.Large) Ref {
 func (db *Database) move(ref Ref) Ref {
 	cell := db.mem.Arena.Alloc(len(ref.record))
 	moved := Ref{ref.position, cell, db.recordAt(cell)}
-	copy(moved.record, ref.record[:accessAt])
-	moved.SetAccess(ref.Access()) // copied separately, because a reader of a view may be changing this word
-	copy(moved.record[recordHeader:], ref.record[recordHeader:])
+	ref.copyTo(moved.record)
 	db.tableFor(ref.slot).Replace(ref.frag, uint32(ref.cell), uint32(cell), db.mem.Epoch)
 	if at := ref.Deadline(); at != 0 {
 		db.removeDeadline(deadline{at, ref.position, ref.cell})

@@ -104,6 +104,7 @@ func (db *Database) LargeLen(ref Ref) int {
 // Resized updates the memory count and the indexes after the value at ref was changed in place, through a pointer to it.
 func (db *Database) Resized(ref Ref) {
 	if ref.has(flagObject) {
+		db.changing(ref)
 		db.objects.resized(ref.object())
 		db.indexProducers(ref)
 		db.indexTags(ref)

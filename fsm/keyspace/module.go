@@ -16,11 +16,15 @@ func (db *Database) ModuleAt(ref Ref) module.Value {
 	return db.objects.items[ref.object()].value.(module.Value)
 }
 
-// WritableModule returns the value at ref for writing. If a view sees the value, it first replaces the value with a fork. After changing
-// the value, the caller must find the key again and call Resized.
+// WritableModule returns the value at ref for writing. If a view or a savepoint needs the value, it first replaces the value
+// with a fork. After changing the value, the caller must find the key again and call Resized.
 func (db *Database) WritableModule(ref Ref) module.Value {
 	if !db.mem.Private(ref.born()) {
 		ref = db.fork(ref, db.ModuleAt(ref))
+	} else if it := &db.objects.items[ref.object()]; db.mem.Journaling() && it.forkedIn != db.mem.Generation {
+		db.changing(ref)
+		it.value = db.ModuleAt(ref).Fork(&db.mem)
+		it.forkedIn = db.mem.Generation
 	}
 	return db.ModuleAt(ref)
 }

@@ -29,6 +29,8 @@ type object struct {
 	bytes int64 // its share of objects.bytes
 
 	unallocated int64 // its share of objects.unallocated
+
+	forkedIn uint64 // the generation in which WritableModule last forked the value for a savepoint
 }
 
 // objectSize is the memory of an object without its key and its value.

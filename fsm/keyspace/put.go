@@ -71,6 +71,7 @@ func (db *Database) putAggregate(key []byte, a aggregate, smallEnc, largeEnc Enc
 	case !found || db.objects.load(ref.record).large != l:
 		db.putAt(ref, found, key, largeEnc, object{value: l}, deadline)
 	default:
+		db.changing(ref)
 		db.objects.resized(ref.object())
 	}
 }
@@ -84,6 +85,7 @@ func (db *Database) overwrite(ref Ref, enc Encoding, v []byte, deadline int64) b
 		arena.ClassSize(r.valueAt()+len(v)) != len(r) {
 		return false
 	}
+	db.changing(ref)
 	copy(r[r.valueAt():], v)
 	r.setEncoding(enc)
 	r.setValueLen(len(v))
@@ -101,6 +103,7 @@ func (db *Database) link(ref Ref, found bool, key []byte, cell arena.Ref) {
 	t := db.tableFor(ref.slot)
 	added := Ref{ref.position, cell, db.recordAt(cell)}
 	if found {
+		db.changing(ref)
 		t.Replace(ref.frag, uint32(ref.cell), uint32(cell), db.mem.Epoch)
 		db.inherit(added.record, ref.record)
 		if added.Type() != TypeModule { // otherwise indexTags replaces them, which costs nothing if they are the same
@@ -108,6 +111,7 @@ func (db *Database) link(ref Ref, found bool, key []byte, cell arena.Ref) {
 		}
 		db.dispose(ref)
 	} else {
+		db.adding(ref.position, key)
 		added.SetAccess(db.now)
 		t.Insert(ref.frag, uint32(cell), func(other uint32) bool {
 			return bytes.Compare(key, db.objects.keyOf(db.recordAt(arena.Ref(other)))) < 0
@@ -144,6 +148,7 @@ func (db *Database) dispose(ref Ref) {
 // takeObject returns the object of ref for a new record that replaces ref: the object itself, or a copy if a view sees it.
 // The caller must delete or replace ref next.
 func (db *Database) takeObject(ref Ref) any {
+	db.changing(ref)
 	n := ref.object()
 	v := db.objects.items[n].value
 	if db.mem.Private(ref.born()) {

@@ -122,3 +122,10 @@ func (r record) writeHeader(born uint32, e Encoding, flags byte, key []byte, val
 	at := r.valueAt()
 	return r[at : at+valueLen]
 }
+
+// copyTo copies r to dst, which must be as long, and aligned like a cell.
+func (r record) copyTo(dst record) {
+	copy(dst, r[:accessAt])
+	dst.SetAccess(r.Access()) // copied separately, because a reader of a view may be changing this word
+	copy(dst[recordHeader:], r[recordHeader:])
+}

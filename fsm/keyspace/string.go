@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"encoding/binary"
+	"math"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/value"
@@ -103,20 +104,28 @@ func (db *Database) PutRawOwned(key, v []byte, deadline int64) {
 // MutableBytes returns the bytes of the string at ref, which the caller may change in place. ok is false if a View can see the bytes, or
 // if the string is stored as an integer or in pages.
 func (db *Database) MutableBytes(ref Ref) (b []byte, ok bool) {
+	return db.mutableRange(ref, 0, math.MaxInt)
+}
+
+// mutableRange is like MutableBytes, but the caller may change only the bytes in [from, to).
+func (db *Database) mutableRange(ref Ref, from, to int) (b []byte, ok bool) {
 	switch {
 	case !db.mem.Private(ref.born()) || ref.IsInt():
 		return nil, false
 	case ref.has(flagObject):
 		b, ok = db.objects.items[ref.object()].value.([]byte)
+		db.changing(ref)
+		db.mem.Overwriting(b[min(from, len(b)):min(to, len(b))])
 		return b, ok
 	}
+	db.changing(ref)
 	return ref.inline(), true
 }
 
 // Splice writes v into the string at ref, beginning at offset, if that can be done in place, and reports whether it did. A
 // string in a record does not grow in place, and a long string grows only if it is in pages.
 func (db *Database) Splice(ref Ref, offset int, v []byte) bool {
-	b, ok := db.MutableBytes(ref)
+	b, ok := db.mutableRange(ref, offset, offset+len(v))
 	if !ok {
 		return db.splicePages(ref, offset, v)
 	}

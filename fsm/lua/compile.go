@@ -24,7 +24,7 @@ const (
 // the steps that looking up names and constants will take, and may return an error. pay may be nil.
 func compile(source, name string, large bool, pay func(steps int) error) (c compiledCode, err error) {
 	if err := checkSource(source, large); err != nil {
-		return c, fmt.Errorf("%s: %w", name, err)
+		return c, OverLimit{fmt.Errorf("%s: %w", name, err)}
 	}
 	w := syntaxWalk{foldPowers: true, large: large}
 	c.portable, err = w.compile(source, name, pay)
@@ -71,7 +71,7 @@ func (w *syntaxWalk) compile(source, name string, pay func(steps int) error) (*l
 		w.err = pay(w.lookups / lookupsPerStep)
 	}
 	if w.err != nil {
-		return nil, fmt.Errorf("%s: %w", name, w.err)
+		return nil, OverLimit{fmt.Errorf("%s: %w", name, w.err)}
 	}
 	code, err := w.generate(statements, name, hidden)
 	if err != nil {

@@ -106,6 +106,7 @@ type run struct {
 	checkpoint       int64 // value of steps below which checkpointReached is called
 	halted           haltReason
 	neededBytes      int64  // if halted is tooLarge
+	limitError       string // see LimitError
 	panicked         any    // the Host's panic, if halted is broken
 	rejection        string // the error, if halted is stateful
 
@@ -295,6 +296,7 @@ func (e *Engine) answer(failed *lua.ApiError, name string, out reply.Sink) Outco
 
 // end releases what belongs to the run.
 func (e *Engine) end() {
+	e.noteLimitError()
 	e.journal.Undo()
 	e.variables = nil
 	e.recording.end()

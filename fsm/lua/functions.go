@@ -124,7 +124,11 @@ func (e *Engine) Load(h Header, log func(level int, text string)) (*Library, err
 	l := &Library{Header: h, SHA: Digest([]byte(h.Source)), Large: e.loadLimits.Large, Edition: e.loadLimits.Edition, code: code}
 	registered, problem := e.register(l, e.loadLimits.loading(), log)
 	if problem != "" {
-		return nil, errors.New("Error registering functions: " + problem) //nolint:staticcheck // Redis' words
+		err = errors.New("Error registering functions: " + problem) //nolint:staticcheck // Redis' words
+		if e.halted != running {
+			err = OverLimit{err}
+		}
+		return nil, err
 	}
 	if len(registered) == 0 {
 		return nil, errors.New(errNoFunctions)

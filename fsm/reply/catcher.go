@@ -23,3 +23,6 @@ func (c *ErrorCatcher) Map(int) { c.nested = true }
 
 // Set notes that an aggregate begins.
 func (c *ErrorCatcher) Set(int) { c.nested = true }
+
+// Retract forgets the reply.
+func (c *ErrorCatcher) Retract() { *c = ErrorCatcher{} }

@@ -23,6 +23,9 @@ type Recorder struct {
 
 	out  strings.Builder
 	open []int // number of missing elements of each aggregate that is not complete
+
+	kept     int   // the length of out at BeginTentative
+	keptOpen []int // open at that time
 }
 
 // String returns the recorded text. Each line ends with a newline.
@@ -35,6 +38,20 @@ func (r *Recorder) Complete() bool { return len(r.open) == 0 }
 func (r *Recorder) Reset() {
 	r.out.Reset()
 	r.open = r.open[:0]
+}
+
+// BeginTentative implements Sink.
+func (r *Recorder) BeginTentative() {
+	r.kept = r.out.Len()
+	r.keptOpen = append(r.keptOpen[:0], r.open...)
+}
+
+// Retract implements Sink.
+func (r *Recorder) Retract() {
+	kept := r.out.String()[:r.kept]
+	r.out.Reset()
+	r.out.WriteString(kept)
+	r.open = append(r.open[:0], r.keptOpen...)
 }
 
 func (r *Recorder) record(text string, elements int) {

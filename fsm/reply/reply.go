@@ -52,6 +52,12 @@ type Sink interface {
 	Push(n int)
 	// RESP3 reports whether the client uses RESP3. Some replies differ by more than the conversions above.
 	RESP3() bool
+
+	// BeginTentative says that the next reply may be retracted. It must be called between two replies.
+	BeginTentative()
+
+	// Retract discards everything since BeginTentative, so that another reply can be written instead.
+	Retract()
 }
 
 // Discard is a Sink that ignores everything, for replies that nobody waits for.
@@ -75,4 +81,6 @@ func (discard) Array(int)               {}
 func (discard) Map(int)                 {}
 func (discard) Set(int)                 {}
 func (discard) Push(int)                {}
+func (discard) BeginTentative()         {}
+func (discard) Retract()                {}
 func (discard) RESP3() bool             { return false }

@@ -141,6 +141,19 @@ func (c *Cache) index(s *lua.Script, loaded bool) {
 	c.byDigest[s.SHA] = cachedScript{s, loaded}
 }
 
+// Clone returns a copy that shares only the scripts, which never change.
+func (c *Cache) Clone() (clone Cache) {
+	for _, s := range c.loaded.all {
+		clone.loaded.add(s)
+		clone.index(s, true)
+	}
+	for _, s := range c.evaluated.all {
+		clone.evaluated.add(s)
+		clone.index(s, false)
+	}
+	return clone
+}
+
 // Counts returns the numbers of loaded and of evaluated scripts.
 func (c *Cache) Counts() (loaded, evaluated int) { return len(c.loaded.all), len(c.evaluated.all) }
 

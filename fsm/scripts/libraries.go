@@ -92,10 +92,10 @@ func (ls *Libraries) With(l *lua.Library) (*Libraries, error) {
 	}
 	next := ls.add(l)
 	if next.bytes > maxLibraryBytes {
-		return nil, withTotal(errLibraryBytes, l, int64(next.bytes))
+		return nil, lua.OverLimit{Err: withTotal(errLibraryBytes, l, int64(next.bytes))}
 	}
 	if l.Steps > 0 && next.steps > maxLibrarySteps {
-		return nil, withTotal(errLibrarySteps, l, next.steps)
+		return nil, lua.OverLimit{Err: withTotal(errLibrarySteps, l, next.steps)}
 	}
 	return next, nil
 }

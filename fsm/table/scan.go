@@ -30,6 +30,23 @@ func (t *Table) Scan(minFrag uint32, visit func(frag, ref uint32) bool) (next ui
 	return 0, false
 }
 
+// RefsSince yields the refs in the segments that were created or copied in the given epoch or later. In a clone, that includes all refs
+// that were added since then.
+func (t *Table) RefsSince(epoch uint32) iter.Seq[uint32] {
+	return func(yield func(uint32) bool) {
+		for s := range t.segments(0) {
+			if s.epoch < epoch {
+				continue
+			}
+			for _, p := range s.all() {
+				if p != 0 && !yield(uint32(p)) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // Nth returns the entry at a position, 0 ≤ n < Len(), and panics on any other n. It takes time proportional to the
 // number of segments.
 func (t *Table) Nth(n int) (frag, ref uint32) {

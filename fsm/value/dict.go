@@ -22,6 +22,7 @@ type Dict struct {
 	cellBytes int64  // total size of the cells
 	seed      uint64 // seed of the hash by which the table is ordered
 	born      uint32 // epoch in which the Dict was created; segments and cells record their own epochs
+	savepoint uint64 // the generation of the savepoint that created or forked the Dict, if any
 
 	// These fields may be written even while a view reads the Dict:
 
@@ -30,7 +31,11 @@ type Dict struct {
 }
 
 // NewDict returns an empty Dict.
-func NewDict(m *Memory) *Dict { return &Dict{seed: m.Seed, born: m.Epoch} }
+func NewDict(m *Memory) *Dict {
+	d := &Dict{seed: m.Seed, born: m.Epoch}
+	d.created(m)
+	return d
+}
 
 // Len returns the number of fields.
 func (d *Dict) Len() int { return d.table.Len() }
@@ -55,6 +60,7 @@ func (d *Dict) Private(m *Memory) bool { return m.Private(d.born) }
 
 // Writable returns the Dict itself if it may be changed, and a clone otherwise.
 func (d *Dict) Writable(m *Memory) *Dict {
+	m.Expect(1)
 	if d.Private(m) {
 		return d
 	}
@@ -70,6 +76,7 @@ func (d *Dict) Clone(m *Memory) *Dict {
 	c := *d
 	c.born = m.Epoch
 	d.cellsReleased = true
+	d.cloned(m, &c)
 	return &c
 }
 
@@ -115,6 +122,7 @@ func (d *Dict) set(m *Memory, field, v []byte) (ref arena.Ref, added bool) {
 		return old, false
 	}
 	ref = d.newCell(m, field, v)
+	d.changed(m, frag, old, ref)
 	if found {
 		d.table.Replace(frag, uint32(old), uint32(ref), m.Epoch)
 		d.freeCell(m, old)
@@ -134,6 +142,7 @@ func (d *Dict) Delete(m *Memory, field []byte) bool {
 	if !ok {
 		return false
 	}
+	d.changed(m, frag, ref, 0)
 	d.table.Delete(frag, uint32(ref), m.Epoch)
 	d.freeCell(m, ref)
 	return true
@@ -187,9 +196,9 @@ func (d *Dict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 	if d.cellsReleased {
 		return 0, true
 	}
+	d.freeing(m)
 	next, more := d.table.Scan(d.freeNext, func(_, ref uint32) bool {
-		r := arena.Ref(ref)
-		m.Free(r, bornIn(m.Arena.Bytes(r)))
+		d.release(m, arena.Ref(ref))
 		freed++
 		return freed < limit
 	})

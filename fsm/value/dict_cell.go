@@ -89,7 +89,7 @@ func (d *Dict) newCell(m *Memory, field, v []byte) arena.Ref {
 			at += copy(cell[at:], b)
 			continue
 		}
-		binary.LittleEndian.PutUint32(cell[at:], d.long.add(m, b))
+		binary.LittleEndian.PutUint32(cell[at:], d.addLong(m, b))
 		at += 4
 	}
 	return ref
@@ -109,6 +109,9 @@ func (d *Dict) overwriteValue(m *Memory, ref arena.Ref, v []byte) bool {
 	if arena.ClassSize(at+size) != len(cell) {
 		return false
 	}
+	if d.journals(m) {
+		m.Overwriting(cell)
+	}
 	copy(cell[at:], v)
 	binary.PutUvarint(cell[valueCodeAt:], uint64(code))
 	return true
@@ -121,13 +124,13 @@ func (d *Dict) freeCell(m *Memory, ref arena.Ref) {
 	fieldCode, at := codeAt(cell, 4)
 	valueCode, at := codeAt(cell, at)
 	if fieldCode == codeLong {
-		d.long.remove(m, longIndex(cell, at))
+		d.removeLong(m, longIndex(cell, at))
 	}
 	_, at = d.stringAt(cell, fieldCode, at)
 	if valueCode == codeLong {
-		d.long.remove(m, longIndex(cell, at))
+		d.removeLong(m, longIndex(cell, at))
 	}
-	m.Free(ref, bornIn(cell))
+	d.release(m, ref)
 }
 
 // longStrings are the fields and values of a Dict that are too long for a cell, by index. A string is never
@@ -169,4 +172,16 @@ func (l *longStrings) remove(m *Memory, i uint32) {
 	l.bytes -= int64(len(l.strings[i]))
 	l.strings[i] = nil
 	l.free = append(l.free, i)
+}
+
+// putBack reverses the removal of b, which had index i. The slices must be writable.
+func (l *longStrings) putBack(i uint32, b []byte) {
+	l.bytes += int64(len(b))
+	l.strings[i] = b
+	for at, free := range slices.Backward(l.free) { // it is nearly always the last
+		if free == i {
+			l.free = slices.Delete(l.free, at, at+1)
+			return
+		}
+	}
 }

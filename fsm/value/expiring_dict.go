@@ -30,6 +30,7 @@ func (t *ExpiringDict) CellBytes() int64 { return t.dict.CellBytes() + t.deadlin
 
 // writable returns t itself if it may be changed, and a clone otherwise.
 func (t *ExpiringDict) writable(m *Memory) *ExpiringDict {
+	m.Expect(1)
 	if t.dict.Private(m) && t.deadlines.Private(m) {
 		return t
 	}

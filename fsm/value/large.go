@@ -13,6 +13,9 @@ type Large interface {
 	// Fork returns a value with the same contents, which the owner uses from now on. Only the view that sees the receiver keeps using
 	// it. Both share their parts; the fork copies a part before its first change. The fork takes over the cells, so freeing the receiver
 	// does nothing from then on.
+	//
+	// A savepoint forks values too. If it is rolled back, it drops the fork, and the receiver is the value again. So no change of the fork
+	// may reach the receiver, unless Memory.Journal can undo it.
 	Fork(m *Memory) Large
 	// CopyTo returns an independent copy in dst, which may be the receiver's own Memory. cells gives access to the receiver's cells.
 	CopyTo(dst *Memory, cells Cells) Large

@@ -19,10 +19,11 @@ import (
 // Memory is not synchronized. It has one writer; readers may share it while nobody writes. The goroutine that reads a view uses an
 // arena.Reader instead of the Memory.
 type Memory struct {
-	Arena  *arena.Arena
-	Seed   uint64 // seed of the hash that orders keys and fields; the same on every node of a cluster
-	Epoch  uint32 // the current epoch
-	Frozen bool   // whether there is a view
+	Arena      *arena.Arena
+	Seed       uint64 // seed of the hash that orders keys and fields; the same on every node of a cluster
+	Epoch      uint32 // the current epoch
+	Generation uint64 // like Epoch, but savepoints advance it too; see Exclusive
+	Frozen     bool   // whether there is a view
 
 	RetiredBytes int64       // size of the cells that are no longer part of a value, and are kept for views
 	Retired      []arena.Ref // the retired cells, listed only for a view that was begun by Freeze
@@ -30,6 +31,8 @@ type Memory struct {
 	pins        []*Pin // the pins of all views, oldest first
 	privateFrom uint32 // the epoch of the newest view; 0 if there is none
 	only        *Pin   // the pin of the view that Freeze has begun, or nil
+
+	savepoint savepoint
 
 	scratch [2][]byte // buffers in which small values are built, alternately
 	last    int       // index of the buffer that was written last

@@ -62,6 +62,9 @@ func (p *PagedString) stored(i int) []byte {
 
 // Splice writes v at offset, like the package-level Splice. No view may see p itself; see Fork.
 func (p *PagedString) Splice(m *Memory, offset int, v []byte) {
+	if m.Journaling() && offset+len(v) > p.size {
+		m.Journal(Undo{Target: (*grownString)(p), At: p.size})
+	}
 	p.grow(offset + len(v))
 	for len(v) > 0 {
 		bigcopy.Yield()
@@ -76,6 +79,7 @@ func (p *PagedString) Splice(m *Memory, offset int, v []byte) {
 			p.pages[i] = page{new([pageSize]byte), m.Epoch}
 			copy(p.stored(i), old)
 		}
+		m.Overwriting(p.stored(i)[at : at+n])
 		copy(p.stored(i)[at:], v[:n])
 		offset += n
 		v = v[n:]
@@ -128,3 +132,14 @@ func (p *PagedString) FreeSome(*Memory, int) (freed int, done bool) { return 0, 
 
 // Defragment does nothing.
 func (p *PagedString) Defragment(*Memory, uint32, int) (next uint32, more bool) { return 0, false }
+
+// A grownString is a PagedString whose size was Undo.At. The bytes that it has gained are zero again by the time of the undo.
+type grownString PagedString
+
+// Undo implements Undoer.
+func (p *grownString) Undo(_ *Memory, u *Undo) {
+	pages := (u.At + pageSize - 1) / pageSize
+	clear(p.pages[pages:])
+	p.pages = p.pages[:pages]
+	p.size = u.At
+}

@@ -52,6 +52,7 @@ func (m *Memory) Pin() *Pin {
 		panic("value: a database has used up its epochs; restart the node")
 	}
 	m.Epoch++
+	m.Generation++
 	p := &Pin{epoch: m.Epoch}
 	m.pins = append(m.pins, p)
 	m.privateFrom = p.epoch

@@ -102,6 +102,7 @@ func (q *Quicklist) Private(m *Memory) bool { return m.Private(q.born) }
 
 // Writable returns the list itself if it may be changed, and otherwise a list with the same contents, which the owner uses from now on.
 func (q *Quicklist) Writable(m *Memory) *Quicklist {
+	m.Expect(1)
 	if q.Private(m) {
 		return q
 	}
@@ -144,6 +145,9 @@ func (q *Quicklist) writableRoot(m *Memory) *listBranch {
 
 // addNode inserts a node before node k, or appends it if k is the number of nodes.
 func (q *Quicklist) addNode(m *Memory, k int, p listChild) {
+	if m.Journaling() {
+		m.Journal(Undo{Target: (*addedNode)(q), At: k})
+	}
 	p.nodes = 1
 	p.born = m.Epoch
 	root := q.writableRoot(m)
@@ -167,6 +171,9 @@ func (q *Quicklist) addElement(m *Memory, k int, v []byte, limits ListLimits) {
 
 // removeNode removes node k.
 func (q *Quicklist) removeNode(m *Memory, k int) {
+	if m.Journaling() {
+		q.removing(m, k)
+	}
 	root := q.writableRoot(m)
 	q.bytes -= int64(len(root.at(k).bytes))
 	root.remove(m, k)
@@ -175,15 +182,17 @@ func (q *Quicklist) removeNode(m *Memory, k int) {
 	}
 }
 
-// editNode replaces the listpack of node k with the result of edit, which may overwrite the listpack that it is given. delta is the
-// resulting change in the number of elements.
-func (q *Quicklist) editNode(m *Memory, k, delta int, edit func(lp listpack.Listpack) listpack.Listpack) {
-	p := q.writableRoot(m).writableNode(m, k, delta)
+// editNode replaces the listpack of node k with the result of apply, which may overwrite the listpack that it is given.
+func (q *Quicklist) editNode(m *Memory, k int, e edit, apply func(lp listpack.Listpack) listpack.Listpack) {
+	p := q.writableRoot(m).writableNode(m, k, e.delta)
+	if m.Journaling() {
+		q.editing(m, k, p.pack(), e)
+	}
 	q.bytes -= int64(len(p.bytes))
 	if !m.Private(p.born) {
 		p.bytes = bigcopy.Clone(p.bytes)
 	}
-	p.bytes = edit(p.pack())
+	p.bytes = apply(p.pack())
 	p.born = m.Epoch
 	if len(p.bytes) < cap(p.bytes)/2 {
 		p.bytes = bigcopy.Clone(p.bytes) // release unused capacity
@@ -191,21 +200,23 @@ func (q *Quicklist) editNode(m *Memory, k, delta int, edit func(lp listpack.List
 	q.bytes += int64(len(p.bytes))
 }
 
+// spliceNode replaces some elements of node k with vs.
+func (q *Quicklist) spliceNode(m *Memory, k int, e edit, vs ...[]byte) {
+	q.editNode(m, k, e, func(lp listpack.Listpack) listpack.Listpack { return lp.SpliceInPlace(e.from, e.to, e.delta, vs...) })
+}
+
 // insertInNode inserts an element into node k, at position pos.
 func (q *Quicklist) insertInNode(m *Memory, k, pos int, v []byte) {
-	q.editNode(m, k, 1, func(lp listpack.Listpack) listpack.Listpack {
-		offset := lp.OffsetOf(pos)
-		return lp.SpliceInPlace(offset, offset, 1, v)
-	})
+	offset := q.root.at(k).pack().OffsetOf(pos)
+	q.spliceNode(m, k, edit{offset, offset, 1}, v)
 }
 
 // deleteFromNode removes n elements from node k, beginning at position pos.
 func (q *Quicklist) deleteFromNode(m *Memory, k, pos, n int) {
-	if n == q.root.at(k).elements {
+	p := q.root.at(k)
+	if n == p.elements {
 		q.removeNode(m, k)
 		return
 	}
-	q.editNode(m, k, -n, func(lp listpack.Listpack) listpack.Listpack {
-		return lp.SpliceInPlace(lp.OffsetOf(pos), lp.OffsetOf(pos+n), -n)
-	})
+	q.spliceNode(m, k, edit{p.pack().OffsetOf(pos), p.pack().OffsetOf(pos + n), -n})
 }

@@ -89,7 +89,7 @@ func (q *Quicklist) splitNode(m *Memory, k, pos int) {
 	n := p.elements
 	offset := lp.OffsetOf(pos)
 	right := listpack.Close(append(listpack.New(nil).Open(), lp[offset:lp.End()]...), n-pos)
-	q.editNode(m, k, pos-n, func(lp listpack.Listpack) listpack.Listpack { return lp.SpliceInPlace(offset, len(lp)-1, pos-n) })
+	q.spliceNode(m, k, edit{offset, lp.End(), pos - n})
 	q.addNode(m, k+1, listChild{elements: n - pos, bytes: right})
 }
 
@@ -117,7 +117,8 @@ func (q *Quicklist) mergeNext(m *Memory, k int, limits ListLimits) bool {
 	if !limits.allowMerge(q.root.at(k), &right) {
 		return false
 	}
-	q.editNode(m, k, right.elements, func(lp listpack.Listpack) listpack.Listpack { return lp.JoinInPlace(right.pack()) })
+	end := q.root.at(k).pack().End()
+	q.editNode(m, k, edit{end, end, right.elements}, func(lp listpack.Listpack) listpack.Listpack { return lp.JoinInPlace(right.pack()) })
 	q.removeNode(m, k+1)
 	return true
 }
@@ -139,10 +140,8 @@ func (q *Quicklist) Set(m *Memory, i int, v []byte, limits ListLimits) {
 			q.mergeAround(m, k+1, limits)
 		}
 	default:
-		q.editNode(m, k, 0, func(lp listpack.Listpack) listpack.Listpack {
-			where := lp.OffsetOf(at)
-			return lp.SpliceInPlace(where, lp.Skip(where), 0, v)
-		})
+		where := p.pack().OffsetOf(at)
+		q.spliceNode(m, k, edit{where, p.pack().Skip(where), 0}, v)
 	}
 }
 
@@ -174,7 +173,8 @@ func (q *Quicklist) Remove(m *Memory, v []byte, limit int, backwards bool) (remo
 				continue // continue with the next node, which now has index k
 			}
 		default:
-			q.editNode(m, k, -len(gone), func(lp listpack.Listpack) listpack.Listpack { return lp.RemoveInPlace(gone) })
+			e := edit{gone[0].Offset, gone[len(gone)-1].End, -len(gone)}
+			q.editNode(m, k, e, func(lp listpack.Listpack) listpack.Listpack { return lp.RemoveInPlace(gone) })
 		}
 		k += step
 	}

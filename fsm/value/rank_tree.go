@@ -107,16 +107,17 @@ func (r *rankTree) insert(m *Memory, i int, e rankEntry) {
 	}
 }
 
-// remove removes the entry with the given rank.
-func (r *rankTree) remove(m *Memory, i int) {
+// remove removes the entry with the given rank, and returns it.
+func (r *rankTree) remove(m *Memory, i int) rankEntry {
 	r.root = r.root.writable(m)
-	r.root.remove(m, i)
+	e := r.root.remove(m, i)
 	for len(r.root.children) == 1 {
 		r.root = r.root.children[0].node
 	}
 	if r.root.width() == 0 {
 		r.root = nil
 	}
+	return e
 }
 
 // replace replaces the entry with the given rank.
@@ -260,17 +261,18 @@ func (n *rankNode) split(m *Memory, i int, rightmost bool) (right *rankNode) {
 	return right
 }
 
-func (n *rankNode) remove(m *Memory, i int) {
+func (n *rankNode) remove(m *Memory, i int) rankEntry {
 	if n.children == nil {
+		e := n.entries[i]
 		n.entries = slices.Delete(n.entries, i, i+1)
-		return
+		return e
 	}
 	k, i := n.find(i)
 	node := n.writableChild(m, k)
-	node.remove(m, i)
+	e := node.remove(m, i)
 	if node.width() == 0 {
 		n.children = slices.Delete(n.children, k, k+1)
-		return
+		return e
 	}
 	n.children[k] = childOf(node)
 	if node.width() < rankMergeWidth {
@@ -279,6 +281,7 @@ func (n *rankNode) remove(m *Memory, i int) {
 			n.mergeNext(m, k-1)
 		}
 	}
+	return e
 }
 
 // mergeNext merges a child with the next one if both are small enough, and reports whether it did.

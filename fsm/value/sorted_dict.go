@@ -41,6 +41,7 @@ func (z *SortedDict) Private(m *Memory) bool { return z.dict.Private(m) }
 
 // Writable returns the SortedDict itself if it may be changed, and a Clone otherwise.
 func (z *SortedDict) Writable(m *Memory) *SortedDict {
+	m.Expect(1)
 	if z.Private(m) {
 		return z
 	}
@@ -95,13 +96,13 @@ func (z *SortedDict) Set(m *Memory, member []byte, score float64) (added bool) {
 		if old == score {
 			return false
 		}
-		z.ranks.remove(m, z.rankOf(m, member, old))
+		z.removeRank(m, z.rankOf(m, member, old))
 	}
 	var b [8]byte
 	binary.LittleEndian.PutUint64(b[:], math.Float64bits(score))
 	ref, added := z.dict.set(m, member, b[:])
 	member = z.dict.field(m.Arena.Bytes(ref))
-	z.ranks.insert(m, z.rankOf(m, member, score), rankEntry{score, ref})
+	z.addRank(m, z.rankOf(m, member, score), rankEntry{score, ref})
 	return added
 }
 
@@ -109,7 +110,7 @@ func (z *SortedDict) Set(m *Memory, member []byte, score float64) (added bool) {
 func (z *SortedDict) Delete(m *Memory, member []byte) bool {
 	score, ok := z.Score(m, member)
 	if ok {
-		z.ranks.remove(m, z.rankOf(m, member, score))
+		z.removeRank(m, z.rankOf(m, member, score))
 		z.dict.Delete(m, member)
 	}
 	return ok
@@ -119,7 +120,7 @@ func (z *SortedDict) Delete(m *Memory, member []byte) bool {
 func (z *SortedDict) DeleteRange(m *Memory, from, to int) {
 	for range to - from {
 		member := z.dict.field(m.Arena.Bytes(z.ranks.at(from).ref))
-		z.ranks.remove(m, from)
+		z.removeRank(m, from)
 		z.dict.Delete(m, member)
 	}
 }

@@ -100,6 +100,7 @@ func (z *ZSet) Set(member []byte, score float64, limits ZSetLimits) (added bool)
 		}
 		z.MakeLarge()
 	}
+	z.m.Expect(1)
 	if !z.sorted.Private(z.m) {
 		if old, found := z.sorted.Score(z.m, member); found && old == score {
 			return false // this avoids a clone that the caller would have to store
@@ -134,6 +135,7 @@ func (z *ZSet) DeleteRange(from, to int) {
 		z.sorted = nil
 		z.setPack(listpack.New(z.m.nextScratch(z.pack, 0)))
 	case z.sorted != nil:
+		z.m.Expect(2 * (to - from))
 		z.sorted = z.sorted.Writable(z.m)
 		z.sorted.DeleteRange(z.m, from, to)
 	default:

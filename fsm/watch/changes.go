@@ -19,6 +19,9 @@ type Changes struct {
 	ring   []indexed
 	oldest int    // position of the oldest change, once the ring is full
 	lost   uint64 // the log index of the newest change that is no longer kept
+
+	isTentative bool
+	tentative   []indexed // see BeginTentative
 }
 
 // indexed is a change with the index of the log entry that made it.
@@ -72,6 +75,10 @@ func (c *Changes) DatabaseSwapped(index uint64, db int) {
 }
 
 func (c *Changes) add(index uint64, what change) {
+	if c.isTentative {
+		c.hold(indexed{index, what})
+		return
+	}
 	if len(c.ring) < Capacity {
 		c.ring = append(c.ring, indexed{index, what})
 		return
@@ -106,7 +113,9 @@ func (c *Changes) since(index uint64, visit func(change) bool) {
 }
 
 // Clone returns a copy.
-func (c *Changes) Clone() Changes { return Changes{slices.Clone(c.ring), c.oldest, c.lost} }
+func (c *Changes) Clone() Changes {
+	return Changes{ring: slices.Clone(c.ring), oldest: c.oldest, lost: c.lost}
+}
 
 // Append appends the changes in the snapshot format:
 //

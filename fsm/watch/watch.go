@@ -89,6 +89,9 @@ type Watchers struct {
 
 	unmarked []*Watcher
 	byKey    map[Key]*watchLink // the head of each key's list
+
+	isTentative bool
+	undo        []func() // see BeginTentative
 }
 
 // Len returns how many different keys are watched, and have not changed since.
@@ -103,18 +106,14 @@ func (l *Watchers) Add(w *Watcher, key Key, lookup Lookup) {
 		return
 	}
 	if len(w.keys) == 0 {
-		w.place = len(l.unmarked)
-		l.unmarked = append(l.unmarked, w)
+		l.addUnmarked(w)
 	}
 	if l.byKey == nil {
 		l.byKey = map[Key]*watchLink{}
 	}
 	exists, expired := lookup(key.DB, []byte(key.Name))
-	added := &watchLink{watchedKey: watchedKey{key, exists && expired}, by: w, next: l.byKey[key]}
-	if added.next != nil {
-		added.next.prev = added
-	}
-	l.byKey[key] = added
+	added := &watchLink{watchedKey: watchedKey{key, exists && expired}}
+	l.link(added, w)
 	w.keys = append(w.keys, added)
 	if len(w.keys) == fewKeys {
 		w.names = map[Key]bool{}
@@ -139,8 +138,21 @@ func (l *Watchers) Remove(w *Watcher) {
 	*w = Watcher{}
 }
 
+// link adds k, a key of w, to the list of its key.
+func (l *Watchers) link(k *watchLink, w *Watcher) {
+	k.by = w
+	k.next = l.byKey[k.Key]
+	if k.next != nil {
+		k.next.prev = k
+	}
+	l.byKey[k.Key] = k
+}
+
 // unlink takes k out of the list of its key.
 func (l *Watchers) unlink(k *watchLink) {
+	if w := k.by; l.isTentative {
+		l.onRollback(func() { l.link(k, w) })
+	}
 	switch {
 	case k.prev != nil:
 		k.prev.next = k.next
@@ -157,6 +169,12 @@ func (l *Watchers) unlink(k *watchLink) {
 	k.prev = nil
 }
 
+func (l *Watchers) addUnmarked(w *Watcher) {
+	w.marked = false
+	w.place = len(l.unmarked)
+	l.unmarked = append(l.unmarked, w)
+}
+
 func (l *Watchers) removeUnmarked(w *Watcher) {
 	last := len(l.unmarked) - 1
 	moved := l.unmarked[last]
@@ -170,6 +188,9 @@ func (l *Watchers) mark(w *Watcher) {
 	if !w.marked {
 		l.removeUnmarked(w)
 		w.marked = true
+		if l.isTentative {
+			l.onRollback(func() { l.addUnmarked(w) })
+		}
 	}
 }
 
@@ -189,7 +210,7 @@ func (l *Watchers) KeyExpired(key Key) {
 	for k := l.byKey[key]; k != nil; {
 		next := k.next
 		if k.expired {
-			k.expired = false
+			l.setExpired(k, false)
 		} else {
 			l.mark(k.by)
 			l.unlink(k)
@@ -209,7 +230,7 @@ func (l *Watchers) DatabaseReplaced(db int, lookupOld, lookupNew Lookup) {
 			continue
 		}
 		for _, k := range w.keys {
-			if k.DB == db && k.replaced(lookupOld, lookupNew) {
+			if k.DB == db && l.isReplaced(k, lookupOld, lookupNew) {
 				l.mark(w)
 				break
 			}
@@ -217,21 +238,21 @@ func (l *Watchers) DatabaseReplaced(db int, lookupOld, lookupNew Lookup) {
 	}
 }
 
-// replaced reports whether the key changes when its database is replaced. An expired key counts as absent. If the key does not change,
-// replaced updates k.expired to match the new database.
-func (k *watchedKey) replaced(lookupOld, lookupNew Lookup) bool {
+// isReplaced reports whether a key changes when its database is replaced. An expired key counts as absent. If the key does not change,
+// isReplaced updates k.expired to match the new database.
+func (l *Watchers) isReplaced(k *watchLink, lookupOld, lookupNew Lookup) bool {
 	existed, _ := lookupOld(k.DB, []byte(k.Name))
 	exists, expired := lookupNew(k.DB, []byte(k.Name))
 	switch {
 	case !existed && !exists:
 		return false
 	case k.expired && !exists:
-		k.expired = false
+		l.setExpired(k, false)
 		return false
 	case k.expired && expired:
 		return false
 	case !existed && expired:
-		k.expired = true
+		l.setExpired(k, true)
 		return false
 	}
 	return true

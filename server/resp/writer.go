@@ -17,6 +17,7 @@ const maxKeptBuffer = 16 << 10
 type Writer struct {
 	Buf   []byte // the encoded replies; the owner may change it between replies
 	resp3 bool
+	kept  int // the length of Buf at BeginTentative
 }
 
 var _ reply.Sink = (*Writer)(nil)
@@ -32,6 +33,12 @@ func (w *Writer) Reset() {
 	}
 	w.Buf = w.Buf[:0]
 }
+
+// BeginTentative implements reply.Sink.
+func (w *Writer) BeginTentative() { w.kept = len(w.Buf) }
+
+// Retract implements reply.Sink.
+func (w *Writer) Retract() { w.Buf = w.Buf[:w.kept] }
 
 // WriteRaw appends replies that are already encoded, for example by another node.
 func (w *Writer) WriteRaw(b []byte) { w.Buf = bigcopy.Append(w.Buf, b) }

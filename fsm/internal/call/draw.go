@@ -44,7 +44,7 @@ func (ctx *Context) ParseDraw(word string) (count int64, hasWord, ok bool) {
 	case hasWord && max(count, -count) > math.MaxInt64/2:
 		ctx.Out.Error(ErrOutOfRange)
 	case count < -MaxDrawn:
-		ctx.Out.Error(ErrManyDrawn(ctx, -count))
+		ctx.OverLimit(ErrManyDrawn(ctx, -count))
 	default:
 		return count, hasWord, true
 	}

@@ -61,4 +61,7 @@ type Limiter interface {
 	// ReplyBytes returns the counter in which KeepReply adds up the sizes of replies. The counter is shared by the commands of an entry, or
 	// by the reads that run together.
 	ReplyBytes() *int64
+
+	// ExceedLimit rolls back the script or transaction that the command belongs to, if any; see Context.OverLimit.
+	ExceedLimit(text string)
 }

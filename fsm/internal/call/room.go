@@ -1,5 +1,10 @@
 package call
 
+import (
+	"slices"
+	"strings"
+)
+
 // NeedRoom stops a command in an entry, as Spend does, unless the leader's memory limit leaves room for the given bytes in addition to the
 // data. It has no effect below LevelProduction. The number must be the same on all nodes, and the handler must not be in the middle of a
 // change.
@@ -36,4 +41,26 @@ func (ctx *Context) KeepReply(bytes int64) {
 	kept := l.ReplyBytes()
 	ctx.GrowWorkingMemory(*kept, *kept+bytes)
 	*kept += bytes
+}
+
+// OverLimit answers with the error of a limit that Redis does not have. If the command is part of a script or a transaction, all of that
+// is rolled back, and a script cannot catch the error.
+func (ctx *Context) OverLimit(text string) {
+	ctx.Out.Error(text)
+	ctx.ExceedLimit(text)
+}
+
+// Fail answers with an error. If that begins with one of limits, Fail is like OverLimit.
+func (ctx *Context) Fail(text string, limits ...string) {
+	ctx.Out.Error(text)
+	if slices.ContainsFunc(limits, func(limit string) bool { return strings.HasPrefix(text, limit) }) {
+		ctx.ExceedLimit(text)
+	}
+}
+
+// ExceedLimit is like OverLimit, but leaves the reply to the caller. All nodes must agree on the call, so it must not depend on ctx.Out.
+func (ctx *Context) ExceedLimit(text string) {
+	if l, ok := ctx.Host.(Limiter); ok && ctx.Writing {
+		l.ExceedLimit(text)
+	}
 }

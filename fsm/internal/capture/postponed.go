@@ -41,6 +41,12 @@ func (p *postponed) database(number int) *postponedDB {
 	return p.byDB[number]
 }
 
+func (p *postponed) add(number int, key []byte) {
+	k := postponedKey{p.database(number), bigcopy.String(key)}
+	p.keys = append(p.keys, k)
+	k.db.names[k.name] = true
+}
+
 func (p *postponed) swap(a, b int) {
 	first, second := p.database(a), p.database(b)
 	first.number, second.number = b, a
@@ -59,9 +65,7 @@ func (r *Recorder) writeWhole(kind changefeed.Kind, number int, key []byte) {
 		p.spent += db.Size(ref)
 		r.values.whole(kind, number, db, ref)
 	default:
-		k := postponedKey{p.database(number), bigcopy.String(key)}
-		p.keys = append(p.keys, k)
-		k.db.names[k.name] = true
+		p.add(number, key)
 	}
 }
 

@@ -25,6 +25,7 @@ type Recorder struct {
 	part      part
 	running   running
 	postponed postponed
+	savepoint savepoint
 	values    valueWriter
 }
 
@@ -81,11 +82,13 @@ func (r *Recorder) Publish(h changefeed.Head) {
 	}
 }
 
-// Skip tells the sink that the leader's snapshot replaces the entries after the published head. It does nothing if the sink has no SkipFrom
-// method.
-func (r *Recorder) Skip() {
+// Skip tells the sink that the leader's snapshot replaces the entries after the published head.
+func (r *Recorder) Skip() { r.dropFrom(r.published.End) }
+
+// dropFrom tells the sink to drop the frames from an offset on. It does nothing if the sink has no SkipFrom method.
+func (r *Recorder) dropFrom(offset uint64) {
 	if sink, ok := r.Sink.(interface{ SkipFrom(offset uint64) }); ok {
-		sink.SkipFrom(r.published.End)
+		sink.SkipFrom(offset)
 	}
 }
 

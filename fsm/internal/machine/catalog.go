@@ -103,7 +103,7 @@ func keptInGroup0(spec *command.Spec, do call.Handler) call.Handler {
 func InGroup0(do call.Handler) call.Handler {
 	return func(ctx *call.Context) {
 		if ContextOf(ctx).Machine.group != 0 {
-			ctx.Out.Error(errOnlyGroup0)
+			ctx.OverLimit(errOnlyGroup0)
 			return
 		}
 		do(ctx)

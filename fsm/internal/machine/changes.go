@@ -121,6 +121,7 @@ func (m *Machine) FlushDatabases(from, to int) (keys uint64) {
 		if st.Databases[db].Len() == 0 {
 			continue
 		}
+		m.replacingDatabases()
 		keys += uint64(st.Databases[db].Len())
 		m.databasesChanged(DatabaseChange{Kind: Flushing, DB: db})
 		st.Flush(db)
@@ -134,6 +135,7 @@ func (m *Machine) FlushDatabases(from, to int) (keys uint64) {
 
 // SwapDatabases swaps the contents of two databases, which may be the same.
 func (m *Machine) SwapDatabases(a, b int) {
+	m.replacingDatabases()
 	dbs := m.state.Databases
 	dbs[a], dbs[b] = dbs[b], dbs[a]
 	m.reportAdded()

@@ -58,7 +58,7 @@ func levelCommand(ctx *Context) {
 		return
 	}
 	if m.group != 0 {
-		ctx.Out.Error(errOnlyGroup0)
+		ctx.OverLimit(errOnlyGroup0)
 		return
 	}
 	if st.Level < call.LevelSafeguards && level >= call.LevelSafeguards {

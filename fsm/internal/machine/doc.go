@@ -23,6 +23,7 @@
 //	apply.go, entry.go          the steps above
 //	item.go                     decodes and checks items
 //	context.go, run.go, host.go what a handler gets, and how it is run within its limits
+//	savepoint.go                undoes a script or transaction that has exceeded a limit
 //	changes.go, events.go       announce changes of keys to the components, and keyspace events to the node
 //	expiry.go                   deletes what has expired
 //	guard.go, ownership.go      refuse commands on slots that the group does not own, and on held keys

@@ -79,6 +79,9 @@ func (h host) ReplyBytes() *int64 {
 	return &h.ctx.reader.replies
 }
 
+// ExceedLimit implements call.Limiter.
+func (h host) ExceedLimit(text string) { h.ctx.Machine.ExceedLimit(text) }
+
 // Follow implements call.Host.
 func (h host) Follow(r call.Reader) bool {
 	if h.ctx.follower == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/state"
 	"github.com/redraftdb/redraft/fsm/internal/turns"
 	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/value"
 )
 
 // A Machine is the replicated state machine. Apply and Restore change it; reads may run in parallel with each other. One mutex, mu, guards
@@ -38,6 +39,7 @@ type Machine struct {
 	state      *state.State
 	entry      Entry
 	writeHooks writeHookSet
+	savepoint  savepoint
 	saving     saving
 	reads      reads
 
@@ -53,6 +55,7 @@ type Machine struct {
 // New returns an empty machine for group 0.
 func New(catalog *Catalog) *Machine {
 	m := &Machine{catalog: catalog, callable: catalog.commands, capacity: arena.Capacity, state: state.New(&catalog.schema)}
+	m.savepoint.journalLimit = value.JournalLimit
 	m.entry.writer = m.NewContext()
 	m.entry.inner = m.NewContext()
 	m.entry.inner.Access.Nested = true

@@ -18,7 +18,9 @@ func (m *Machine) ChangeOwnership(change func(o *ownership.State)) {
 		return
 	}
 	m.state.SetOwnership(next)
-	m.publishOwnership() // before the hooks run, so that a client that they refuse can find out why
+	if !m.savepoint.open { // otherwise it is published at the commit
+		m.publishOwnership() // before the hooks run, so that a client that they refuse can find out why
+	}
 	if next.Stage == ownership.Frozen {
 		m.databasesChanged(DatabaseChange{Kind: SlotsFrozen})
 	}

@@ -122,7 +122,7 @@ func TestExpensivePatterns(t *testing.T) {
 		l.Index++
 		many := fsm.Transaction(nil, nil, [][]byte{machine.Item(words...), machine.Item("INCR", "n")})
 		applied := l.M.Apply(l.Index, 1, l.Stamp, 7, [][]byte{many, many}, []any{&out, &out})
-		if applied != 1 || !strings.Contains(out.String(), machinetest.ErrTooMuchWork) {
+		if applied != 1 || !strings.Contains(out.String(), machinetest.ErrAbortedWork) {
 			t.Errorf("%s in an entry: applied %d items, want 1; got %.100s", words[0], applied, &out)
 		}
 	}

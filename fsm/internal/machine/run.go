@@ -149,6 +149,9 @@ func (ctx *Context) handle(handler call.Handler, size int) (completed bool) {
 	if ctx.caller != nil && ctx.view() != nil { // each command of a script has its own budget
 		ctx.Supervise(&ctx.caller.reader)
 	}
+	if ctx.Writing && ctx.Machine.savepoint.open {
+		ctx.Machine.includeFor(ctx)
+	}
 	if ctx.Writing && ctx.Spec.Is(command.Amplifies) {
 		ctx.Machine.entry.Growth.Measure(ctx.State)
 	}
@@ -200,13 +203,13 @@ func (ctx *Context) recoverStopped() {
 	r := &ctx.outermost().reader
 	switch {
 	case why == call.NonLocal:
-		ctx.Out.Error(errNonLocal)
+		ctx.OverLimit(errNonLocal)
 	case why == call.NoRoom && !ctx.Writing:
 		ctx.Out.Error(errReadMemory)
 	case why == call.NoRoom:
-		ctx.Out.Error(ctx.Machine.entry.Growth.Refusal())
+		ctx.OverLimit(ctx.Machine.entry.Growth.Refusal())
 	case why == call.OverBudget && !ctx.Retries:
-		ctx.Out.Error(ctx.overBudget())
+		ctx.OverLimit(ctx.overBudget())
 	case why == call.Unwanted && !r.unloaded:
 		ctx.Out.Error(cmp.Or(r.failure, errReadStopped))
 	default:

@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	errOnlyGroup0    = "ERR This command concerns all groups of the cluster, so it cannot be in a transaction that has keys"
+	errOnlyGroup0    = "This command concerns all groups of the cluster, so it cannot be in a transaction that has keys" // after ERR or EXECABORT
 	errOnlyDataGroup = "ERR only a data group takes a copy of the shared state"
 )
 

@@ -11,6 +11,8 @@ import (
 
 // A FeedLog is a Log that records its change feed. It implements changefeed.Sink.
 type FeedLog struct {
+	end uint64 // the offset after Frames
+
 	*Log
 	Frames []byte // since the last call of Take
 	Head   changefeed.Head
@@ -23,6 +25,15 @@ func (l *FeedLog) Append(_, offset uint64, frames []byte) {
 		l.T.Errorf("the frames at offset %d are damaged", offset)
 	}
 	l.Frames = append(l.Frames, frames...)
+	l.end = offset + uint64(len(frames))
+}
+
+// SkipFrom drops the frames from an offset on.
+func (l *FeedLog) SkipFrom(offset uint64) {
+	if offset < l.end {
+		l.Frames = l.Frames[:uint64(len(l.Frames))-(l.end-offset)]
+		l.end = offset
+	}
 }
 
 // Publish implements changefeed.Sink.

@@ -22,6 +22,7 @@ func (l *Log) RecordMessages(receivers int) *[]string {
 		lines = append(lines, fmt.Sprintf("%s %s %v", p.Channel, p.Message, p.Shard))
 		return receivers
 	})
+	l.M.SetAudience(fsm.Audience{Count: func(fsm.Publication) int { return receivers }})
 	l.M.Observe(ObserveAll(func(_ fsm.EventClass, event string, _ int, key []byte) { lines = append(lines, event+" "+string(key)) }))
 	return &lines
 }

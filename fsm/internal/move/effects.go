@@ -159,5 +159,8 @@ func (r *Recorder) add(c *Cause, key []byte, commands []arguments, work int64) b
 	t.effects = append(t.effects, e)
 	t.cost += e.cost()
 	q.backlog += e.memory()
+	if q.isTentative {
+		q.tentative = append(q.tentative, t)
+	}
 	return true
 }

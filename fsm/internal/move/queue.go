@@ -20,6 +20,11 @@ type Queue struct {
 	rounds  int  // completed rounds
 	inRound bool // Fill has begun a round that is not counted yet
 	left    int  // tasks in Queue.order that the current round has yet to begin
+
+	// See BeginTentative.
+	isTentative    bool
+	tentative      []*task // for each tentative effect, its task
+	firstTentative int     // the length of Queue.order before them
 }
 
 // A task is what has to be sent for a key: effects or, if there are none, the key itself.

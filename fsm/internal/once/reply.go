@@ -39,6 +39,10 @@ type Recorder struct {
 	encoded  []byte
 	tooLarge bool
 	anySize  bool // see ResetUnlimited
+
+	// The state at BeginTentative.
+	kept        int
+	wasTooLarge bool
 }
 
 // Reset prepares the Recorder for a new reply, which it will pass on to out. resp3 says whether the client uses RESP3.
@@ -89,6 +93,20 @@ func addString[T string | []byte](r *Recorder, tag byte, s T) {
 	if r.fits(len(s)) {
 		r.encoded = wire.AppendBytes(append(r.encoded, tag), s)
 	}
+}
+
+// BeginTentative implements reply.Sink.
+func (r *Recorder) BeginTentative() {
+	r.kept = len(r.encoded)
+	r.wasTooLarge = r.tooLarge
+	r.Out.BeginTentative()
+}
+
+// Retract implements reply.Sink.
+func (r *Recorder) Retract() {
+	r.encoded = r.encoded[:r.kept]
+	r.tooLarge = r.wasTooLarge
+	r.Out.Retract()
 }
 
 // Status implements reply.Sink.

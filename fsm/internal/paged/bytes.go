@@ -15,7 +15,7 @@ const PageSize = 8 << 10
 // Bytes is a fixed number of bytes in copy-on-write pages, for the value of a key. A page takes memory once it is written.
 //
 // Copies of the struct share the list of pages and the pages. Before a change, Bytes copies the list and the affected page if a view can
-// see them. So value.Large.Fork only has to copy the struct.
+// see them. So value.Large.Fork only has to copy the struct. During a savepoint, changes in place are journaled.
 //
 // All offsets must be in range.
 type Bytes struct {
@@ -51,6 +51,12 @@ func (b *Bytes) Page(number uint64) []byte {
 
 // WritablePage returns the page with the given number. It first allocates the page if necessary, or copies it if a view can see it.
 func (b *Bytes) WritablePage(m *value.Memory, number uint64) []byte {
+	return b.writable(m, number*PageSize, PageSize)
+}
+
+// writable returns the size bytes at an offset, or as many of them as are in its page, for the caller to change.
+func (b *Bytes) writable(m *value.Memory, offset, size uint64) []byte {
+	number := offset / PageSize
 	if b.pages == nil {
 		b.pages = make([]bytePage, (b.size+PageSize-1)/PageSize)
 		b.born = m.Epoch
@@ -63,9 +69,24 @@ func (b *Bytes) WritablePage(m *value.Memory, number uint64) []byte {
 		*p = bytePage{make([]byte, min(PageSize, b.size-number*PageSize)), m.Epoch}
 		copy(p.bytes, old)
 		b.allocated += uint64(len(p.bytes) - len(old))
+		if old == nil && m.Journaling() {
+			m.Hold(len(p.bytes))
+			m.Journal(value.Undo{Target: p})
+			return p.part(offset, size)
+		}
 	}
-	return p.bytes
+	part := p.part(offset, size)
+	m.Overwriting(part)
+	return part
 }
+
+func (p *bytePage) part(offset, size uint64) []byte {
+	rest := p.bytes[offset%PageSize:]
+	return rest[:min(size, uint64(len(rest)))]
+}
+
+// Undo implements value.Undoer for a page that was allocated.
+func (p *bytePage) Undo(*value.Memory, *value.Undo) { *p = bytePage{} }
 
 // Byte returns the byte at an offset.
 func (b *Bytes) Byte(offset uint64) byte {
@@ -77,7 +98,7 @@ func (b *Bytes) Byte(offset uint64) byte {
 
 // SetByte overwrites the byte at an offset.
 func (b *Bytes) SetByte(m *value.Memory, offset uint64, c byte) {
-	b.WritablePage(m, offset/PageSize)[offset%PageSize] = c
+	b.writable(m, offset, 1)[0] = c
 }
 
 // Bit reports whether a bit is set. Bit 0 is the lowest bit of the first byte.
@@ -86,7 +107,7 @@ func (b *Bytes) Bit(bit uint64) bool { return b.Byte(bit/8)&(1<<(bit%8)) != 0 }
 // SetBit sets a bit. If it is already set, no page is copied.
 func (b *Bytes) SetBit(m *value.Memory, bit uint64) {
 	if !b.Bit(bit) {
-		b.WritablePage(m, bit/8/PageSize)[bit/8%PageSize] |= 1 << (bit % 8)
+		b.writable(m, bit/8, 1)[0] |= 1 << (bit % 8)
 	}
 }
 
@@ -100,13 +121,13 @@ func (b *Bytes) Uint32(offset uint64) uint32 {
 
 // SetUint32 overwrites the little-endian number at an offset, which must be a multiple of 4.
 func (b *Bytes) SetUint32(m *value.Memory, offset uint64, n uint32) {
-	binary.LittleEndian.PutUint32(b.WritablePage(m, offset/PageSize)[offset%PageSize:], n)
+	binary.LittleEndian.PutUint32(b.writable(m, offset, 4), n)
 }
 
 // Write overwrites the bytes starting at an offset.
 func (b *Bytes) Write(m *value.Memory, offset uint64, data []byte) {
 	for len(data) > 0 {
-		n := copy(b.WritablePage(m, offset/PageSize)[offset%PageSize:], data)
+		n := copy(b.writable(m, offset, uint64(len(data))), data)
 		offset += uint64(n)
 		data = data[n:]
 	}

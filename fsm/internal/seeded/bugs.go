@@ -20,3 +20,6 @@ const (
 
 // UnkeptReplies is a bug in which members keep no replies to relayed writes. A write whose member has failed is then applied again.
 const UnkeptReplies = "unkept-replies"
+
+// NoRollback is a bug in which a script or transaction keeps its writes although a limit has stopped it.
+const NoRollback = "no-rollback"

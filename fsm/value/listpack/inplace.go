@@ -16,6 +16,11 @@ func (lp Listpack) SpliceInPlace(from, to, delta int, vs ...[]byte) Listpack {
 	for _, v := range vs {
 		elements = AppendText(elements, v)
 	}
+	return lp.ReplaceInPlace(from, to, delta, elements)
+}
+
+// ReplaceInPlace is like SpliceInPlace, but for elements that are encoded already.
+func (lp Listpack) ReplaceInPlace(from, to, delta int, elements []byte) Listpack {
 	return seal(bigcopy.Replace(lp, from, to, elements), delta)
 }
 

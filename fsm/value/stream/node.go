@@ -198,10 +198,10 @@ func (h *nodeHead) hasFields(pairs [][]byte) bool {
 }
 
 // append adds an entry. The node must be writable.
-func (n *node) append(id ID, pairs [][]byte) {
+func (n *node) append(m *value.Memory, id ID, pairs [][]byte) {
 	h := n.counts()
 	sameFields := h.hasFields(pairs)
-	h.setCounts(h.live+1, h.deleted)
+	h.setCounts(m, h.live+1, h.deleted)
 	flags := int64(flagSameFields)
 	added := 4 + len(pairs)/2
 	if !sameFields {
@@ -226,13 +226,17 @@ func (n *node) append(id ID, pairs [][]byte) {
 
 // setCounts writes the numbers of live and deleted entries to the head. The node must be writable. The offsets in h
 // are wrong afterwards if the numbers take more or fewer bytes than before.
-func (h *nodeHead) setCounts(live, deleted int64) {
+func (h *nodeHead) setCounts(m *value.Memory, live, deleted int64) {
+	if m.Journaling() {
+		h.journalCounts(m, live, deleted)
+	}
 	h.pack = h.pack.SetIntsInPlace(listpack.HeaderSize, live, deleted)
 	h.live, h.deleted = live, deleted
 }
 
 // delete flags an entry as deleted. The node must be writable. The caller corrects the head with setCounts.
-func (h *nodeHead) delete(e *Entry) {
+func (h *nodeHead) delete(m *value.Memory, e *Entry) {
+	m.Overwriting(h.pack[e.at : e.at+1])
 	h.pack[e.at] = byte(e.flags | flagDeleted) // an integer up to 127 is encoded as one byte, so nothing moves
 }
 

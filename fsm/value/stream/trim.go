@@ -101,14 +101,14 @@ func (s *Stream) trimInside(m *value.Memory, n *node, t *TrimOptions, shouldRemo
 			return false
 		}
 		if !e.deleted() && (shouldRemove == nil || shouldRemove(e.ID)) {
-			h.delete(e)
+			h.delete(m, e)
 			s.length--
 			removed++
 		}
 		return true
 	})
 	if removed > 0 {
-		s.countDeleted(&h, removed)
+		s.countDeleted(m, &h, removed)
 	}
 	return removed
 }

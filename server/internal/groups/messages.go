@@ -63,6 +63,7 @@ func (g *Copy) connectMessages() {
 	}
 	g.TellAfter(math.MaxUint64)
 	g.Machine.Deliver(g.publish)
+	g.Machine.SetAudience(fsm.Audience{Count: g.countReceivers, Disconnect: g.dropSubscribers})
 	g.Machine.Restored(g.restored)
 }
 

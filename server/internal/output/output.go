@@ -24,6 +24,7 @@ type Buffer struct {
 
 	timesBefore int // length of Times at the first refusal
 	forecast    forecast
+	tentative   tentative
 
 	// OverLimit reports whether the given number of reply bytes exceeds the client's limit; nil means that there is no limit. Once it has
 	// returned true, Overflowed is set and the replies are incomplete: nothing may be sent, and the connection must be closed.

@@ -17,7 +17,8 @@ func machineImports() map[string][]string {
 		"fsm/internal/headroom": {"fsm/logitem", "fsm/wire", "fsm/internal/call", "fsm/internal/state"},
 
 		// The core imports no component and no data type.
-		"fsm/internal/machine": {"fsm/acl", "fsm/arena", "fsm/clustermap", "fsm/command", "fsm/keyspace", "fsm/logitem", "fsm/lua",
+		"fsm/internal/machine": {"fsm/internal/seeded", "fsm/replication", "fsm/value",
+			"fsm/acl", "fsm/arena", "fsm/clustermap", "fsm/command", "fsm/keyspace", "fsm/logitem", "fsm/lua",
 			"fsm/ownership", "fsm/parameter", "fsm/random", "fsm/reply", "fsm/slots", "fsm/value/stream", "fsm/wire", "fsm/internal/call",
 			"fsm/internal/datatype", "fsm/internal/headroom", "fsm/internal/module", "fsm/internal/settings", "fsm/internal/state",
 			"fsm/internal/turns", "snapshot"},

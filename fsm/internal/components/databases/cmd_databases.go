@@ -56,7 +56,7 @@ func swapdbCommand(ctx *machine.Context) {
 	}
 	staysInGroup := a != 0 && b != 0 && ctx.State.HasDatabase(int(a))
 	if ctx.State.Guarded && !staysInGroup {
-		ctx.Out.Error(call.ErrOtherGroup)
+		ctx.OverLimit(call.ErrOtherGroup)
 		return
 	}
 	spendAwaited(ctx)

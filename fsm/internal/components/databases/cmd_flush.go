@@ -59,7 +59,7 @@ func flush(ctx *machine.Context, name string, from, to int) {
 		ctx.Machine.ChangeOwnership(func(o *ownership.State) { o.Flush() }) // the stage is not Given; see mustKeepDatabase0
 	}
 	if from == 0 && !namesSlots && st.HasAllKeys() { // as in Redis. For a sharded cluster, see search.DropIndexes
-		search.DropAll(st)
+		search.DropAll(ctx.Machine)
 	}
 	ctx.Result.Changes += ctx.Machine.FlushDatabases(from, to)
 	note.Keys = before - st.Keys()

@@ -45,6 +45,23 @@ func (f *Flush) String() string {
 type Flushes struct {
 	first *Flush // nil if there was none
 	item  int    // the position of its item
+
+	held      []func() // notes the flushes of a script or transaction once it is certain that they stay
+	holdsKeys bool     // one of them has affected keys
+}
+
+// Commit implements machine.Participant.
+func (fs *Flushes) Commit() {
+	for _, note := range fs.held {
+		note()
+	}
+	fs.Rollback()
+}
+
+// Rollback implements machine.Participant.
+func (fs *Flushes) Rollback() {
+	fs.held = nil
+	fs.holdsKeys = false
 }
 
 // Of returns m's Flushes component.
@@ -83,15 +100,32 @@ func noteFlush(ctx *machine.Context, f Flush) {
 	case hasToken:
 		how = " with a token"
 	}
-	if sink, ok := entry.Out.(flushSink); ok && how != "" {
-		sink.Flushed(f.Command+how, ctx.State.Index)
-	}
-
 	fs := Of(ctx.Machine)
+	index := ctx.State.Index
+	note := func() {
+		if sink, ok := entry.Out.(flushSink); ok && how != "" {
+			sink.Flushed(f.Command+how, index)
+		}
+		fs.keepIfFirst(&f, entry.Item)
+	}
+	if !ctx.Machine.InSavepoint() {
+		note()
+		return
+	}
+	const maxHeld = 16 // a script may flush in a loop
+	ctx.Machine.Join(fs)
+	isFirstWithKeys := f.Keys > 0 && !fs.holdsKeys
+	if len(fs.held) < maxHeld || isFirstWithKeys {
+		fs.held = append(fs.held, note)
+		fs.holdsKeys = fs.holdsKeys || f.Keys > 0
+	}
+}
+
+func (fs *Flushes) keepIfFirst(f *Flush, item int) {
 	firstPart := f.Part && fs.first == nil
 	firstWithKeys := f.Keys > 0 && (fs.first == nil || fs.first.Keys == 0)
 	if firstPart || firstWithKeys {
-		fs.first = &f
-		fs.item = entry.Item
+		fs.first = f
+		fs.item = item
 	}
 }

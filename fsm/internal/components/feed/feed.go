@@ -98,13 +98,27 @@ func (f *Feed) Hooks() machine.Hooks {
 		Writes: &machine.WriteHooks{
 			Idle:         func() bool { return !r.On() },
 			KeyChanged:   f.keyChanged,
-			BeginCommand: func(ctx *machine.Context) { r.BeginCommand(&ctx.Context) },
+			BeginCommand: f.beginCommand,
 			EndCommand:   func(ctx *machine.Context, replicated bool) { r.EndCommand(&ctx.Context, replicated) },
 			FirstChanged: r.FirstChanged,
 			EndUnit:      func(bool) int64 { return r.EndUnit() },
 		},
 	}
 }
+
+func (f *Feed) beginCommand(ctx *machine.Context) {
+	joined := f.recorder.On() && f.machine.Join(f)
+	if joined {
+		f.recorder.BeginSavepoint()
+	}
+	f.recorder.BeginCommand(&ctx.Context)
+}
+
+// Commit implements machine.Participant. The records are in the feed already.
+func (f *Feed) Commit() {}
+
+// Rollback implements machine.Participant.
+func (f *Feed) Rollback() { f.recorder.Rollback() }
 
 func (f *Feed) beginEntry() {
 	st := f.machine.State()

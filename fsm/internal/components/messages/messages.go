@@ -20,7 +20,11 @@ func Component() machine.Component {
 		Name:       "messages",
 		Commands:   func() []*command.Spec { return append(pubsubCommands(), passedOnCommands()...) },
 		Parameters: parameters,
-		Attach:     func(m *machine.Machine) machine.Instance { return &Messages{machine: m} },
+		Attach: func(m *machine.Machine) machine.Instance {
+			ms := &Messages{machine: m}
+			ms.held.messages = ms
+			return ms
+		},
 	}
 }
 
@@ -51,6 +55,10 @@ type Messages struct {
 	deliver        func(p Publication) int
 	chooseObserver func(value string, ok bool) machine.Observer
 	silentUpTo     uint64 // see TellAfter
+
+	observer machine.Observer // the result of chooseObserver
+	audience Audience
+	held     held
 }
 
 // Of returns m's Messages component.
@@ -65,6 +73,23 @@ func (ms *Messages) Deliver(deliver func(p Publication) (receivers int)) {
 	ms.machine.Lock()
 	defer ms.machine.Unlock()
 	ms.deliver = deliver
+}
+
+// An Audience stands in for the subscribers while the messages of a script or transaction are held back, because it may still be rolled
+// back. Its functions are called under the machine's lock, and may be nil.
+type Audience struct {
+	// Count returns how many clients on all nodes would receive a message.
+	Count func(p Publication) (receivers int)
+
+	// Disconnect is called if there were too many messages to hold, so that the subscribers have missed them.
+	Disconnect func()
+}
+
+// SetAudience sets the Audience.
+func (ms *Messages) SetAudience(a Audience) {
+	ms.machine.Lock()
+	defer ms.machine.Unlock()
+	ms.audience = a
 }
 
 // Observe sets the function that chooses the observer of keyspace events. choose gets the cluster's value of notify-keyspace-events, and
@@ -82,12 +107,17 @@ func (ms *Messages) updateObserver() {
 	if ms.chooseObserver != nil {
 		observer = ms.chooseObserver(ms.machine.State().Settings.Lookup(ParamEvents))
 	}
+	ms.observer = observer
 	if observer == nil {
 		ms.machine.SetObserver(nil)
 		return
 	}
 	ms.machine.SetObserver(func(class call.EventClass, event string, db int, key []byte) {
-		if !ms.silent() {
+		switch {
+		case ms.silent():
+		case ms.machine.InSavepoint():
+			ms.held.addEvent(class, event, db, key)
+		default:
 			observer(class, event, db, key)
 		}
 	})
@@ -108,6 +138,9 @@ func (ms *Messages) silent() bool { return ms.machine.State().Index <= ms.silent
 func (ms *Messages) announce(p Publication) int {
 	if ms.deliver == nil || ms.silent() {
 		return 0
+	}
+	if ms.machine.InSavepoint() {
+		return ms.held.addPublication(p)
 	}
 	return ms.deliver(p)
 }

@@ -145,6 +145,10 @@ func (mv *Moves) endHandler(ctx *machine.Context, completed bool) {
 // beginEffects lets the senders collect the keys that change, until endEffects.
 func (mv *Moves) beginEffects() {
 	for _, s := range mv.senders {
+		joined := mv.machine.Join(s.queue)
+		if joined {
+			s.queue.BeginTentative()
+		}
 		s.recorder.Begin()
 	}
 }

@@ -184,6 +184,7 @@ func onEngine(ctx *machine.Context, do func(e *lua.Engine) error) (problem strin
 	defer engines.Put(e)
 	e.SetLoadLimits(scriptRules(ctx))
 	if err := do(e); err != nil {
+		noteIfOverLimit(ctx, err)
 		return "ERR " + err.Error()
 	}
 	return ""
@@ -199,6 +200,7 @@ func setLibrariesIfWriting(ctx *machine.Context, f *scripts.Libraries) {
 
 // storeLibraries replaces the libraries, and notes that for replicas.
 func storeLibraries(ctx *machine.Context, f *scripts.Libraries) {
+	changingStore(ctx)
 	storeOf(ctx.State).libraries = f
 	replicas.Of(ctx.Machine).LibrariesChanged(f)
 	ctx.Result.Changes++

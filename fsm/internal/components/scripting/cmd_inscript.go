@@ -58,7 +58,7 @@ func SelectInScript(h *Host, ctx *machine.Context) {
 		return
 	}
 	if !ctx.State.HasDatabase(int(n)) {
-		ctx.Out.Error(call.ErrOtherGroup)
+		ctx.OverLimit(call.ErrOtherGroup)
 		return
 	}
 	h.db = int(n)

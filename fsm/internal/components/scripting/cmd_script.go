@@ -218,11 +218,13 @@ func evalshaCommand(ctx *machine.Context) {
 // compile compiles a script and counts the work.
 func compile(ctx *machine.Context, source []byte) (*lua.Script, error) {
 	ctx.Spend(workCompile(len(source)))
-	return lua.CompileFor(source, scriptRules(ctx), func(steps int64) {
+	s, err := lua.CompileFor(source, scriptRules(ctx), func(steps int64) {
 		if ctx.CountsAllWork() {
 			ctx.Spend(steps)
 		}
 	})
+	noteIfOverLimit(ctx, err)
+	return s, err
 }
 
 // workCompile returns the work of compiling a source of size bytes, not counting the lookup of names.
@@ -290,6 +292,7 @@ func scriptFlushCommand(ctx *machine.Context) {
 		return
 	}
 	if ctx.Writing {
+		changingStore(ctx)
 		storeOf(ctx.State).cache = scripts.Cache{}
 		if ctx.State.Level >= call.LevelGroups {
 			ctx.State.Shared.ScriptFlushes++
@@ -309,13 +312,14 @@ func checkScriptLoad(ctx *machine.Context) string {
 
 func scriptLoadCommand(ctx *machine.Context) {
 	s, err := compile(ctx, ctx.Args[2])
+	changingStore(ctx)
 	switch {
 	case err != nil:
 		ctx.Out.Error("ERR " + err.Error())
 	case storeOf(ctx.State).cache.AddLoaded(s, ctx.CountsAllWork()):
 		ctx.Out.Text(s.SHA)
 	case ctx.State.Level >= call.LevelSizes:
-		ctx.Out.Error(errScriptsFull + ". The scripts would take " + storeOf(ctx.State).cache.Excess(s))
+		ctx.OverLimit(errScriptsFull + ". The scripts would take " + storeOf(ctx.State).cache.Excess(s))
 	default:
 		ctx.Out.Error(errScriptsFull)
 	}

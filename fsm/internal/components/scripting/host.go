@@ -39,7 +39,8 @@ func (h *Host) release() {
 }
 
 // Call executes a command for the script, after the same checks as Redis, in the same order. It returns false if the script must stop and
-// run again, either as an item, because it needs to write or to delete an expired key, or with a time or a larger budget.
+// run again, either as an item, because it needs to write or to delete an expired key, or with a time or a larger budget. It also
+// returns false if the command has exceeded a limit, so that the script cannot catch the error.
 func (h *Host) Call(args [][]byte, out lua.CommandReply) bool {
 	args = h.realNames(args)
 	spec, problem := h.find(args)
@@ -55,7 +56,7 @@ func (h *Host) Call(args [][]byte, out lua.CommandReply) bool {
 	if problem != "" {
 		out.Error(problem)
 		h.reportCall(spec, h.db, args, true, problem)
-		return true
+		return !h.isDoomed()
 	}
 	if call.MayChange(spec) {
 		if !h.ctx.Writing {
@@ -75,7 +76,7 @@ func (h *Host) Call(args [][]byte, out lua.CommandReply) bool {
 		h.obstacles.note(spec, db, h.db, args)
 	}
 	h.reportCall(spec, db, args, false, out.Failed())
-	return true
+	return !h.isDoomed()
 }
 
 // realNames maps the command name in args back to its original name if rename-command has changed it. A script from another server's stream
@@ -127,19 +128,22 @@ func (h *Host) refusal(spec *command.Spec, args [][]byte) string {
 	}
 	if st.MayRefuse() {
 		if problem := h.nonLocal(spec, args); problem != "" {
-			return problem
+			return h.overLimit(problem)
 		}
 	}
 	if !h.ctx.Writing || !spec.Is(command.DenyOOM) {
 		return ""
 	}
 	growth := &h.ctx.Machine.Entry().Growth
-	if h.shortage != headroom.NoShortage && !h.wrote {
+	if h.shortage == headroom.OutOfSpace && !h.wrote {
+		return h.overLimit(h.shortage.Refusal(growth))
+	}
+	if h.shortage != headroom.NoShortage && !h.wrote { // as in Redis
 		return h.shortage.Refusal(growth)
 	}
 	allowed := growth.AllowsCall(st, args)
 	if !allowed {
-		return growth.Refusal()
+		return h.overLimit(growth.Refusal())
 	}
 	return ""
 }

@@ -47,7 +47,7 @@ func (h *Host) denied(spec *command.Spec, args [][]byte, out lua.CommandReply) s
 	out.Work(work)
 	if work > limit {
 		h.inner.Again = ctx.Retries
-		return ctx.State.TooMuchWork(ctx.State.Settings.LuaSteps, work-limit)
+		return h.overLimit(ctx.State.TooMuchWork(ctx.State.Settings.LuaSteps, work-limit))
 	}
 	if hook := h.scripting.hooks.Denied; hook != nil && v.Reason != acl.Allowed && machine.IsReportedHere(ctx.Out) {
 		hook(ctx.User, v, spec, args)

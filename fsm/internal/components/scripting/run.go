@@ -22,7 +22,7 @@ func runScript(ctx *machine.Context, s *lua.Script, readOnly bool, numkeys int) 
 func runLua(ctx *machine.Context, function, readOnly bool, flags lua.Flags, numkeys int, do func(*lua.Engine, lua.Call) lua.Outcome) {
 	shortage := shortageFor(ctx, flags)
 	if shortage != headroom.NoShortage && flags.Declared && !flags.NoWrites {
-		ctx.Out.Error(shortage.Refusal(&ctx.Machine.Entry().Growth))
+		ctx.OverLimit(shortage.Refusal(&ctx.Machine.Entry().Growth))
 		return
 	}
 	ctx.Reads = false // see Host.trackRead
@@ -51,8 +51,15 @@ func runLua(ctx *machine.Context, function, readOnly bool, flags lua.Flags, numk
 	if s.hooks.Unshardable != nil && !ctx.State.Guarded && machine.IsReportedHere(ctx.Out) {
 		h.obstacles = obstacles{wanted: true, db: h.db, declared: keys}
 	}
+	hasSavepoint := ctx.Writing && ctx.Machine.BeginSavepoint()
 	outcome := do(engine, lua.Call{Keys: keys, Args: args, Host: h, Limits: limits, Seed: ctx.Random.Uint64(), ReuseArgs: true})
 	h.inner.End()
+	if ctx.Writing && ctx.Machine.InSavepoint() {
+		outcome = h.noteLimit(engine, outcome)
+	}
+	if hasSavepoint {
+		h.endSavepoint()
+	}
 	if ctx.Bounded() {
 		ctx.Budget -= engine.StepsUsed() // may be a little more than was left
 	}

@@ -88,6 +88,7 @@ type Scripting struct {
 
 	libraries atomic.Pointer[scripts.Libraries] // after the last entry
 	deleted   deletedLibraries
+	saved     savedStore
 	evicted   uint64 // the number of EVAL scripts that were evicted from the cache
 }
 

@@ -156,7 +156,7 @@ func (t *Tokens) runFirst(ctx *machine.Context, token *once.Token) {
 	run.ctx.Budget = ctx.Budget
 	run.ctx.Apply(ctx.Args[3], uint64(ctx.Random), run)
 	ctx.Budget = run.ctx.Budget
-	if !run.wasRefused(entry.ScriptWrote) {
+	if !run.wasRefused(ctx.State.Level, entry.ScriptWrote) {
 		t.add(token, run.Encoded())
 	}
 	run.ctx.End()
@@ -188,10 +188,13 @@ func (t *Tokens) Keep(token, encodedReply []byte) {
 
 // wasRefused reports whether the item was refused without changing anything, in a way that clients respond to by retrying. Its token then
 // stays unused, so that the retry can run.
-func (run *firstRun) wasRefused(scriptWrote bool) bool {
+func (run *firstRun) wasRefused(level uint64, scriptWrote bool) bool {
 	text := run.ErrorText()
 	if text == nil {
 		return run.IsNull() && run.ctx.Spec.Name == transactions.ItemName // a watched key has changed
+	}
+	if level >= call.LevelDefaults {
+		text = bytes.TrimPrefix(text, []byte(transactions.ErrAborted))
 	}
 	return IsRefusal(text, scriptWrote)
 }

@@ -13,8 +13,12 @@ import (
 // Component declares the component.
 func Component() machine.Component {
 	return machine.Component{
-		Name:   "tracking",
-		Attach: func(m *machine.Machine) machine.Instance { return &Tracking{machine: m} },
+		Name: "tracking",
+		Attach: func(m *machine.Machine) machine.Instance {
+			t := &Tracking{machine: m}
+			t.held.tracking = t
+			return t
+		},
 	}
 }
 
@@ -40,6 +44,7 @@ type Tracker interface {
 type Tracking struct {
 	machine *machine.Machine
 	tracker Tracker // nil for none
+	held    held
 }
 
 // Of returns m's Tracking component.
@@ -73,8 +78,12 @@ func (t *Tracking) endEntry() {
 }
 
 func (t *Tracking) keysRead(spec *command.Spec, args [][]byte) {
-	if t.tracker != nil {
-		t.tracker.Read(t.machine.Entry().Author, spec, args)
+	switch author := t.machine.Entry().Author; {
+	case t.tracker == nil:
+	case t.machine.InSavepoint():
+		t.held.add(author, spec, args...)
+	default:
+		t.tracker.Read(author, spec, args)
 	}
 }
 
@@ -84,9 +93,17 @@ func (t *Tracking) keyChanged(c machine.KeyChange) {
 	}
 	switch c.How {
 	case call.Written, call.FieldsExpired:
-		t.tracker.Changed(t.machine.Entry().Author, c.Key)
+		t.changed(t.machine.Entry().Author, c.Key)
 	case call.Expired:
-		t.tracker.Changed(nil, c.Key)
+		t.changed(nil, c.Key)
+	}
+}
+
+func (t *Tracking) changed(author *logitem.Origin, key []byte) {
+	if t.machine.InSavepoint() {
+		t.held.add(author, nil, key)
+	} else {
+		t.tracker.Changed(author, key)
 	}
 }
 
@@ -104,7 +121,23 @@ func (t *Tracking) databasesChanged(c machine.DatabaseChange) {
 }
 
 func (t *Tracking) flushed(author *logitem.Origin) {
-	if t.tracker != nil {
+	switch {
+	case t.tracker == nil:
+	case t.machine.InSavepoint():
+		t.held.add(author, nil)
+	default:
 		t.tracker.Flushed(author)
+	}
+}
+
+// tell makes a call that was held back.
+func (t *Tracking) tell(c heldCall) {
+	switch {
+	case c.spec != nil:
+		t.tracker.Read(c.author, c.spec, c.args)
+	case len(c.args) > 0:
+		t.tracker.Changed(c.author, c.args[0])
+	default:
+		t.tracker.Flushed(c.author)
 	}
 }

@@ -1,6 +1,8 @@
 package transactions
 
 import (
+	"strings"
+
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/logitem"
@@ -22,7 +24,8 @@ func commands() []*command.Spec {
 }
 
 // Transaction returns the item of an EXEC. watched holds the watched keys, as returned by Vouch. If none of them has changed, the
-// transaction applies the given items and answers with an array of their replies. Otherwise it answers with NullArray. author is the
+// transaction applies the given items and answers with an array of their replies. Otherwise it answers with NullArray. If a
+// command exceeds a limit that Redis does not have, nothing is applied, and the reply is the error of Aborted. author is the
 // client, and may be nil; see logitem.Header.
 func Transaction(author *logitem.Origin, watched []byte, items [][]byte) []byte {
 	d := DraftTransaction(author, watched, nil)
@@ -40,13 +43,32 @@ func transactionCommand(ctx *machine.Context) {
 		ctx.Out.NullArray()
 		return
 	}
-	items := ctx.Args[2:]
+	m, items := ctx.Machine, ctx.Args[2:]
+	hasSavepoint := m.BeginSavepoint()
+	ctx.Out.BeginTentative()
 	ctx.Out.Array(len(items))
 	for i, item := range items {
 		ctx.ApplyInner(item, machine.ItemSeed(uint64(ctx.Random), i), ctx.Out, nil)
 		ctx.Lap()
+		if m.ExceededLimit() != "" {
+			break
+		}
+	}
+	exceeded := m.ExceededLimit()
+	if hasSavepoint {
+		m.EndSavepoint()
+	}
+	if exceeded != "" {
+		ctx.Out.Retract()
+		ctx.Out.Error(Aborted(exceeded))
 	}
 }
+
+// ErrAborted begins the reply to a transaction that was rolled back. Redis uses it for a transaction that it rejects as a whole.
+const ErrAborted = "EXECABORT Transaction discarded because of: "
+
+// Aborted returns the reply to a transaction that was rolled back because a command failed with the error reason.
+func Aborted(reason string) string { return ErrAborted + strings.TrimPrefix(reason, "ERR ") }
 
 // checkTransaction checks the arguments of a transaction before it is proposed.
 func checkTransaction(m *machine.Machine, args [][]byte) error {

@@ -52,6 +52,8 @@ func freeze(st *state.State) state.Frozen {
 type Transactions struct {
 	machine  *machine.Machine
 	watchers watch.Watchers // the clients of this node that watch keys
+
+	tentative *watch.Changes // those of the state, while it takes part in a savepoint
 }
 
 // Of returns m's Transactions component.
@@ -71,7 +73,32 @@ func (t *Transactions) Hooks() machine.Hooks {
 	}
 }
 
+// changing must be called before a change is recorded, so that a rollback can take it back.
+func (t *Transactions) changing() {
+	joined := t.machine.Join(t)
+	if joined {
+		t.tentative = recentOf(t.machine.State())
+		t.tentative.BeginTentative()
+		t.watchers.BeginTentative()
+	}
+}
+
+// Commit implements machine.Participant.
+func (t *Transactions) Commit() {
+	t.tentative.Commit()
+	t.tentative = nil
+	t.watchers.Commit()
+}
+
+// Rollback implements machine.Participant.
+func (t *Transactions) Rollback() {
+	t.tentative.Rollback()
+	t.tentative = nil
+	t.watchers.Rollback()
+}
+
 func (t *Transactions) keyChanged(c machine.KeyChange) {
+	t.changing()
 	st := t.machine.State()
 	switch c.How {
 	case call.Written, call.FieldsExpired:
@@ -88,6 +115,7 @@ func (t *Transactions) keyChanged(c machine.KeyChange) {
 }
 
 func (t *Transactions) databasesChanged(c machine.DatabaseChange) {
+	t.changing()
 	st := t.machine.State()
 	recent := recentOf(st)
 	switch c.Kind {

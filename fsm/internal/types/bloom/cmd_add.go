@@ -113,7 +113,7 @@ func (ins insertion) answer(ctx *call.Context, outcomes []outcome) {
 		case o == full && !ctx.State.Foreign: // Redis replicates the command despite this error, so a migration must not fail on it
 			ctx.Out.Error(errFull)
 		case o == tooLarge:
-			ctx.Out.Error(errTooLarge)
+			ctx.OverLimit(errTooLarge)
 		default:
 			ctx.Out.Bool(o == added)
 		}

@@ -31,7 +31,7 @@ func create(ctx *call.Context, parse func(first, second []byte) (width, depth in
 	}
 	s, ok := newSketch(uint64(width), uint64(depth))
 	if !ok {
-		ctx.Out.Error(errTooLarge)
+		ctx.OverLimit(errTooLarge)
 		return
 	}
 	ctx.Spend(call.WorkStore)

@@ -103,7 +103,7 @@ func (ins insertion) run(ctx *call.Context) {
 		if problem == errMaxLayers { // the target of a move must not repeat the command, which it would accept
 			ctx.Result.Effects.Incomplete = true
 		}
-		ctx.Out.Error(problem)
+		ctx.Fail(problem, errTooLarge)
 		return
 	}
 	if !found {

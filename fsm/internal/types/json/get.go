@@ -89,6 +89,8 @@ func (o *getOptions) parse(ctx *call.Context, paths [][]byte) (_ [][]byte, err e
 // counts does not depend on the client's protocol.
 func (o *getOptions) refusal(ctx *call.Context, p *document.Printer) error {
 	switch {
+	case p.Overflowed() && ctx.State.Level >= call.LevelDefaults: // it rolls a transaction back, so it must not depend on the protocol
+		return errLongReply
 	case o.hasFormat && !ctx.Out.RESP3():
 		return errFormatRESP2
 	case p.Overflowed():

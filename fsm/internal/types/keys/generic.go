@@ -258,7 +258,7 @@ func databaseNumber(ctx *call.Context, arg []byte) (int, bool) {
 		return 0, false
 	}
 	if !ctx.Host.HasDatabase(int(n)) {
-		ctx.Out.Error(call.ErrOtherGroup)
+		ctx.OverLimit(call.ErrOtherGroup)
 		return 0, false
 	}
 	return int(n), true

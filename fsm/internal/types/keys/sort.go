@@ -117,7 +117,7 @@ func runSort(ctx *call.Context, allowStore bool) {
 	}
 	from, to := o.window(elements.n)
 	if n := (to - from) * len(o.get); len(o.get) > 1 && n > maxSortElements && ctx.HasLevelSizes() {
-		ctx.Out.Error(errSortElements(n))
+		ctx.OverLimit(errSortElements(n))
 		return
 	}
 	var items []sortItem

@@ -47,9 +47,9 @@ func aliasUpdateCommand(ctx *call.Context) {
 	case indexes.Named(alias) != nil:
 		conflict(ctx, errAliasIsIndex)
 	case len(alias) > maxAliasLen:
-		ctx.Out.Error(errLongAlias())
+		ctx.OverLimit(errLongAlias())
 	case old == nil && len(indexes.Aliases()) >= catalog.MaxIndexes:
-		ctx.Out.Error(errTooMany("aliases"))
+		ctx.OverLimit(errTooMany("aliases"))
 	case old != nil && !permitted(ctx, old.Definition(), command.Access):
 	// permitted has replied with the error.
 	case permitted(ctx, x.Definition(), command.Access):

@@ -68,6 +68,6 @@ func buildIndexesCommand(ctx *machine.Context) {
 func DropIndexes() []byte { return machine.Item(nameDropIndexes) }
 
 func dropIndexesCommand(ctx *machine.Context) {
-	DropAll(ctx.State)
+	DropAll(ctx.Machine)
 	ctx.Out.Status("OK")
 }

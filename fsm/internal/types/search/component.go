@@ -52,7 +52,9 @@ func Component() machine.Component {
 			EstimatedBytes: func(st *state.State) int64 { return indexesOf(st).Bytes() },
 			AddMemory:      func(st *state.State, use *keyspace.MemoryUse) { use.Data += allBytes(st) },
 		},
-		Attach: func(m *machine.Machine) machine.Instance { return &Search{machine: m} },
+		Attach: func(m *machine.Machine) machine.Instance {
+			return &Search{machine: m, savepoint: savepoint{machine: m}}
+		},
 	}
 }
 
@@ -82,8 +84,9 @@ func Definitions(st *state.State) []byte {
 func Rebuild(st *state.State) { indexesOf(st).Rebuild(st.Databases[0]) }
 
 // DropAll deletes all indexes and dictionaries.
-func DropAll(st *state.State) {
-	if !indexesOf(st).IsEmpty() {
+func DropAll(m *machine.Machine) {
+	if st := m.State(); !indexesOf(st).IsEmpty() {
+		Of(m).savepoint.changing()
 		indexesOf(st).DropAll()
 		st.SharedChanged()
 	}

@@ -41,10 +41,11 @@ func defineCommands() []*command.Spec {
 func redefining(handler call.Handler) call.Handler {
 	return func(ctx *call.Context) {
 		if machine.ContextOf(ctx).State.Ownership.Group != 0 {
-			ctx.Out.Error(errIndexChangeWithKeys)
+			ctx.OverLimit(errIndexChangeWithKeys)
 			return
 		}
 		ctx.Spend(int64(len(indexesFor(ctx).All()) + len(indexesFor(ctx).Aliases())))
+		Of(machine.ContextOf(ctx).Machine).savepoint.changing()
 		handler(ctx)
 	}
 }
@@ -99,9 +100,9 @@ func createCommand(ctx *call.Context) {
 	case indexes.Find(string(ctx.Args[1])) != nil:
 		conflict(ctx, errExists)
 	case err != nil:
-		ctx.Out.Error(err.Error())
+		ctx.Fail(err.Error(), schema.OwnCode)
 	case len(indexes.All()) >= catalog.MaxIndexes:
-		ctx.Out.Error(errTooMany("indexes"))
+		ctx.OverLimit(errTooMany("indexes"))
 	case def.MaxIdle > 0 && !permitted(ctx, def, command.Delete): // the index will delete its keys
 	case permitted(ctx, def, command.Access):
 		ctx.NeedRoom(def.Bytes() + index.EmptyBytes(def))
@@ -122,7 +123,7 @@ func alterCommand(ctx *call.Context) {
 	case errors.As(err, new(schema.DuplicateError)):
 		conflict(ctx, err.Error())
 	case err != nil:
-		ctx.Out.Error(err.Error())
+		ctx.Fail(err.Error(), schema.OwnCode)
 	default:
 		ctx.NeedRoom(def.Bytes() + index.EmptyBytes(def))
 		indexesFor(ctx).Alter(x, def, !command.IsWord(ctx.Args[2], "SKIPINITIALSCAN"))

@@ -24,7 +24,7 @@ func deleteCommand(ctx *call.Context) {
 	case indexesFor(ctx).Find(string(ctx.Args[1])) == nil:
 		ctx.Out.Error(errUnknownIndex)
 	case ctx.DBNumber != 0:
-		ctx.Out.Error(errDatabase)
+		ctx.OverLimit(errDatabase)
 	default:
 		_, found := ctx.LookupWrite(ctx.Args[2])
 		if !found {

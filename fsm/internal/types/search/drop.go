@@ -121,7 +121,7 @@ func drop(ctx *call.Context, keys fate) {
 		ctx.Out.Error(errArgument)
 		return
 	case (keys.visitsGroups() || ownsKeys) && ctx.State.Guarded && isNested(ctx):
-		ctx.Out.Error(errNestedDelete)
+		ctx.OverLimit(errNestedDelete)
 		return
 	case keys.visitsGroups() && ctx.State.Guarded:
 		ctx.Out.Error(ErrChanging)
@@ -171,7 +171,7 @@ func keysWhenBuilt(ctx *call.Context, x *catalog.Index) (keys []string) {
 // mayDeleteKeys reports whether the keys of an index can be deleted. If not, it answers with an error.
 func mayDeleteKeys(ctx *call.Context, x *catalog.Index) bool {
 	if x.Building() {
-		ctx.Out.Error(errBuilding(ctx))
+		ctx.OverLimit(errBuilding(ctx))
 		return false
 	}
 	return permitted(ctx, x.Definition(), command.Delete)

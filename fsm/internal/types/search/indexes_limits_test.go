@@ -57,7 +57,10 @@ func TestTransactionLeavesRoomForGarbage(t *testing.T) {
 	for i := range 100 {
 		writes = append(writes, machine.Item("HSET", fmt.Sprint(i), "text", uniqueWords(i, 100)))
 	}
-	l.Admit(fsm.Transaction(nil, nil, writes), room)
+	for strings.Contains(l.Admit(fsm.Transaction(nil, nil, writes), room), "OOM") { // find about the longest one that is not rolled back
+		l.Says(":0", "DBSIZE")
+		writes = writes[:len(writes)*9/10]
+	}
 	if got := search.Indexes(l.State()).Bytes(); got < room/4 || got > room/2 {
 		t.Errorf("the index takes %d of %d bytes", got, room)
 	}

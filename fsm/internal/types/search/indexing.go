@@ -13,6 +13,9 @@ import (
 // and fields expire, and when an index is defined. A key that needs more is left for BuildIndexes to index.
 const roomWithoutLimit = 4 << 20
 
+// groupSearch is the command.Spec.Group of the FT commands.
+const groupSearch = "search"
+
 // limits returns the limits that apply at st's feature level, given that the indexes may grow by room bytes.
 func limits(st *state.State, room int64) catalog.Limits {
 	if st.Level < call.LevelProduction {
@@ -37,11 +40,20 @@ func update(st *state.State, room int64) int64 {
 // updateForCommand indexes the keys that the command has changed so far, and counts the work.
 func updateForCommand(ctx *machine.Context) {
 	const slack = 1 << 20 // bytes; a small error in the estimate of affordIndexing must not make an index incomplete
+	Of(ctx.Machine).savepoint.changing()
 	ctx.SpendUnchecked(update(ctx.State, roomOfItem(ctx)+slack))
 }
 
-func finishCommand(ctx *machine.Context) {
-	if indexesOf(ctx.State).Outdated() {
+// beforeCommand indexes the keys that were put off (see savepoint.go) if the command uses the indexes. Then it calls affordIndexing.
+func (s *Search) beforeCommand(ctx *machine.Context) {
+	if s.machine.InSavepoint() && ctx.Spec.Group == groupSearch && indexesOf(ctx.State).Outdated() {
+		updateForCommand(ctx)
+	}
+	affordIndexing(ctx)
+}
+
+func (s *Search) finishCommand(ctx *machine.Context) {
+	if indexesOf(ctx.State).Outdated() && !s.savepoint.putsOff(ctx) {
 		updateForCommand(ctx)
 	}
 }

@@ -15,7 +15,8 @@ import (
 
 // Search is the component's instance. It keeps the indexes in sync with the keys; package catalog has the rules.
 type Search struct {
-	machine *machine.Machine
+	machine   *machine.Machine
+	savepoint savepoint
 
 	// These describe the state after the last entry.
 	building   atomic.Bool  // an index is incomplete
@@ -44,8 +45,8 @@ func (s *Search) Hooks() machine.Hooks {
 			Idle:             func() bool { return len(s.indexes().All()) == 0 && !s.indexes().Outdated() },
 			KeyChanged:       s.keyChanged,
 			HiddenKeyChanged: func(key []byte) { s.indexes().KeyChanged(key) },
-			Afford:           affordIndexing,
-			Finish:           finishCommand,
+			Afford:           s.beforeCommand,
+			Finish:           s.finishCommand,
 		},
 	}
 }
@@ -97,6 +98,7 @@ func (s *Search) databasesChanged(c machine.DatabaseChange) {
 	flushed := c.Kind == machine.Flushed && c.DB == 0
 	swapped := c.Kind == machine.Swapped && (c.DB == 0) != (c.Other == 0)
 	if flushed || swapped {
+		s.savepoint.changing()
 		Rebuild(s.machine.State())
 	}
 }

@@ -88,9 +88,9 @@ func (r reader) handle(ctx *call.Context) {
 	target := targetOf(ctx, x)
 	switch {
 	case x.Building() && !r.whileBuilding:
-		ctx.Out.Error(errBuilding(ctx))
+		ctx.OverLimit(errBuilding(ctx))
 	case isNested(ctx) && r.cursor != nil && target.Settings.WantsCursor(ctx.Args):
-		ctx.Out.Error(errNestedCursor)
+		ctx.OverLimit(errNestedCursor)
 	case isPartial(ctx):
 		out := ctx.Out
 		defer func() { ctx.Out = out }()
@@ -99,7 +99,7 @@ func (r reader) handle(ctx *call.Context) {
 	case !ctx.State.Guarded || machine.ContextOf(ctx).State.Ownership.Owned == slots.All():
 		r.Answer(ctx, target)
 	case ctx.Scripted:
-		ctx.Out.Error(errScriptSpread)
+		ctx.OverLimit(errScriptSpread)
 	default:
 		ctx.Out.Error(ErrChanging) // the client's node does not know yet that the cluster is sharded
 	}

@@ -60,7 +60,7 @@ func lookup(ctx *call.Context, name []byte, errNotFound string) *catalog.Index {
 	case x == nil:
 		conflict(ctx, errNotFound)
 	case ctx.DBNumber != 0:
-		ctx.Out.Error(errDatabase)
+		ctx.OverLimit(errDatabase)
 	case permitted(ctx, x.Definition(), command.Access):
 		x.NoteUse()
 		return x

@@ -46,7 +46,7 @@ func readWords(ctx *call.Context, name []byte, args [][]byte, normalize func(str
 		ctx.Spend(workWord + int64(len(name)+len(arg)))
 		word := normalize(string(arg))
 		if max(len(name), len(word)) > lexicon.MaxWord {
-			ctx.Out.Error(errLongWord())
+			ctx.OverLimit(errLongWord())
 			return nil, false
 		}
 		if word != "" {
@@ -68,7 +68,7 @@ func makeRoom(ctx *call.Context, lists lexicon.Lists, name string, words []strin
 		}
 	}
 	if indexesFor(ctx).WordBytes()+need > lexicon.MaxBytes {
-		ctx.Out.Error(errManyWords())
+		ctx.OverLimit(errManyWords())
 		return false
 	}
 	ctx.NeedRoom(need)

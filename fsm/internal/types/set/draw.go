@@ -147,7 +147,7 @@ func randomMembers(ctx *call.Context) {
 		return
 	}
 	if count < -call.MaxDrawn {
-		ctx.Out.Error(call.ErrManyDrawn(ctx, -count))
+		ctx.OverLimit(call.ErrManyDrawn(ctx, -count))
 		return
 	}
 	s, ref, ok := lookupSet(ctx, ctx.Args[1])

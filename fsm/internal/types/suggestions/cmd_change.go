@@ -57,7 +57,7 @@ func addCommand(ctx *call.Context) {
 		return
 	}
 	if problem := textProblem(ctx.Args[2]); problem != "" && !followsRedis(ctx) {
-		ctx.Out.Error(problem)
+		ctx.OverLimit(problem)
 		return
 	}
 	if !found {

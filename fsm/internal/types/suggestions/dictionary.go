@@ -68,7 +68,7 @@ type dictionary struct {
 	bytes int64 // of the suggestions
 }
 
-func newDictionary(m *value.Memory) *dictionary { return &dictionary{root: &node{born: m.Epoch}} }
+func newDictionary(m *value.Memory) *dictionary { return &dictionary{root: &node{born: m.Generation}} }
 
 // Len returns the number of suggestions.
 func (d *dictionary) Len() int { return d.count }

@@ -17,7 +17,7 @@ import (
 type node struct {
 	label string // whole characters
 	edges []edge // they differ in their first characters
-	born  uint32 // the epoch in which the node was created
+	born  uint64 // the generation in which the node was created
 
 	ends    bool // the node's text is a suggestion, with this score and payload
 	score   float32
@@ -55,7 +55,7 @@ func (n *node) edgeFor(text string) int {
 
 // writable returns n if no view can see it, and otherwise a copy that shares the children.
 func (n *node) writable(m *value.Memory) *node {
-	if m.Private(n.born) {
+	if m.Exclusive(n.born) {
 		return n
 	}
 	return n.clone(m)
@@ -63,7 +63,7 @@ func (n *node) writable(m *value.Memory) *node {
 
 func (n *node) clone(m *value.Memory) *node {
 	c := *n
-	c.born = m.Epoch
+	c.born = m.Generation
 	c.edges = slices.Clone(n.edges)
 	return &c
 }
@@ -123,13 +123,13 @@ func (n *node) addLeaf(m *value.Memory, label string, s suggestion, p placement)
 			at = i
 		}
 	}
-	leaf := &node{label: strings.Clone(label), born: m.Epoch, ends: true, score: s.score, payload: s.payload}
+	leaf := &node{label: strings.Clone(label), born: m.Generation, ends: true, score: s.score, payload: s.payload}
 	n.edges = slices.Insert(n.edges, at, edgeTo(leaf))
 }
 
 // split returns a new parent for n, which takes over the first size bytes of the label. n must be writable.
 func (n *node) split(m *value.Memory, size int) *node {
-	parent := &node{label: strings.Clone(n.label[:size]), born: m.Epoch}
+	parent := &node{label: strings.Clone(n.label[:size]), born: m.Generation}
 	n.label = strings.Clone(n.label[size:])
 	parent.edges = append(make([]edge, 0, 2), edgeTo(n))
 	return parent

@@ -60,7 +60,7 @@ type centroidList struct {
 
 type chunk struct {
 	centroids []centroid // at least one
-	born      uint32     // the epoch in which the slice was allocated
+	born      uint64     // the generation in which the slice was allocated
 }
 
 func (c *chunk) last() centroid { return c.centroids[len(c.centroids)-1] }
@@ -107,7 +107,7 @@ func (l *centroidList) insert(m *value.Memory, c centroid) {
 // append adds a centroid at the end. Its mean must not be smaller than any other.
 func (l *centroidList) append(m *value.Memory, c centroid) {
 	if l.len == 0 || len(l.chunks[len(l.chunks)-1].centroids) == chunkLen {
-		l.chunks = append(l.chunks, chunk{born: m.Epoch})
+		l.chunks = append(l.chunks, chunk{born: m.Generation})
 	}
 	ch := l.writable(m, len(l.chunks)-1)
 	ch.centroids = append(ch.centroids, c)
@@ -118,8 +118,8 @@ func (l *centroidList) append(m *value.Memory, c centroid) {
 // writable returns a chunk, after copying it if a view can see it.
 func (l *centroidList) writable(m *value.Memory, i int) *chunk {
 	ch := &l.chunks[i]
-	if !m.Private(ch.born) {
-		*ch = chunk{slices.Clone(ch.centroids), m.Epoch}
+	if !m.Exclusive(ch.born) {
+		*ch = chunk{slices.Clone(ch.centroids), m.Generation}
 	}
 	return ch
 }
@@ -127,8 +127,8 @@ func (l *centroidList) writable(m *value.Memory, i int) *chunk {
 // split replaces a full chunk with two halves.
 func (l *centroidList) split(m *value.Memory, i int) {
 	full := l.chunks[i].centroids
-	l.chunks[i] = chunk{slices.Clone(full[:chunkLen/2]), m.Epoch}
-	l.chunks = slices.Insert(l.chunks, i+1, chunk{slices.Clone(full[chunkLen/2:]), m.Epoch})
+	l.chunks[i] = chunk{slices.Clone(full[:chunkLen/2]), m.Generation}
+	l.chunks = slices.Insert(l.chunks, i+1, chunk{slices.Clone(full[chunkLen/2:]), m.Generation})
 }
 
 // fork returns a list that shares the chunks with l. Only a view may keep using l.
@@ -142,7 +142,7 @@ func (l *centroidList) fork() centroidList {
 func (l *centroidList) copyTo(m *value.Memory) centroidList {
 	c := l.fork()
 	for i, ch := range c.chunks {
-		c.chunks[i] = chunk{slices.Clone(ch.centroids), m.Epoch}
+		c.chunks[i] = chunk{slices.Clone(ch.centroids), m.Generation}
 	}
 	return c
 }

@@ -39,7 +39,7 @@ func createCommand(ctx *call.Context) {
 	}
 	d, ok := newDigest(compression)
 	if !ok {
-		ctx.Out.Error(errTooLarge)
+		ctx.OverLimit(errTooLarge)
 		return
 	}
 	ctx.SpendGrowth(0, int(d.Bytes()))

@@ -76,7 +76,7 @@ func TestForkCopiesOnlyChangedChunks(t *testing.T) {
 	d.addAll(m, []float64{0.5})
 	copied := 0
 	for _, ch := range d.centroids.chunks {
-		if m.Private(ch.born) {
+		if m.Exclusive(ch.born) {
 			copied++
 		}
 	}

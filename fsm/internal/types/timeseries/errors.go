@@ -110,5 +110,5 @@ func refuse(ctx *call.Context, problem string) {
 	if problem == errArity {
 		problem = call.ErrArity(ctx.Name())
 	}
-	ctx.Out.Error(problem)
+	ctx.Fail(problem, errManyLabels, errManyRules, errManyEmpty)
 }

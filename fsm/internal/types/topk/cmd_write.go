@@ -32,7 +32,7 @@ func reserveCommand(ctx *call.Context) {
 	}
 	s, ok := newSketch(wanted)
 	if !ok {
-		ctx.Out.Error(errTooLarge)
+		ctx.OverLimit(errTooLarge)
 		return
 	}
 	ctx.SpendGrowth(0, int(s.Bytes()))

@@ -68,7 +68,7 @@ func randomMembers(ctx *call.Context) {
 		ctx.Out.Array(0)
 		return
 	case count < -call.MaxDrawn:
-		ctx.Out.Error(call.ErrManyDrawn(ctx, -max(count, -math.MaxInt64)))
+		ctx.OverLimit(call.ErrManyDrawn(ctx, -max(count, -math.MaxInt64)))
 		return
 	}
 	s, found, ok := datatype.Read[*set](ctx, ctx.Args[1])

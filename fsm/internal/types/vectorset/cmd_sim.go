@@ -48,7 +48,7 @@ func simCommand(ctx *call.Context) {
 		args, problem = q.parseOption(args)
 	}
 	if problem != "" {
-		ctx.Out.Error(problem)
+		ctx.Fail(problem, filter.ErrLimit)
 		return
 	}
 	q.answer(q.run())

@@ -37,7 +37,7 @@ func addCommand(ctx *call.Context) {
 		s, problem = a.createSet(ctx)
 	}
 	if problem != "" {
-		ctx.Out.Error(problem)
+		ctx.Fail(problem, errProjection)
 		return
 	}
 	a.addTo(ctx, s, found)
@@ -155,7 +155,7 @@ func (a *addition) addTo(ctx *call.Context, s *set, stored bool) {
 	}
 	old := lookupIn(ctx, s, a.name)
 	if old == nil && s.Len() == maxElements {
-		ctx.Out.Error(errFull)
+		ctx.OverLimit(errFull)
 		return
 	}
 	ctx.SpendGrowth(0, elementBytes+len(a.name)+len(a.attributes)+s.graph.BytesOfNode())

@@ -47,6 +47,7 @@ type Index struct {
 	scan      scan
 	sizes     sizes
 	temporary *temporary // nil unless the index is TEMPORARY
+	isSaved   bool       // a Savepoint needs Index as it is
 }
 
 // revisions are values of Catalog.revision. They are the same in all groups.
@@ -142,6 +143,7 @@ func (c *Catalog) insert(i int, x *Index) {
 // Alter gives an index a definition with more fields or other synonyms. Without rescan, a key's new fields are indexed only when it next
 // changes.
 func (c *Catalog) Alter(x *Index, def *schema.Definition, rescan bool) {
+	x.own()
 	x.Extend(def)
 	c.revise(x, rescan)
 	x.measure()

@@ -146,6 +146,7 @@ func (p *pass) update(x *Index, key []byte) (fits bool) {
 	if !x.Definition().Covers(key) {
 		return true
 	}
+	x.own()
 	work, fits := x.UpdateWithin(p.db, key, p.Room, p.Level)
 	if x.IsTemporary() && x.Has(key) {
 		x.NoteUse()

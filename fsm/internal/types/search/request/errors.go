@@ -1,6 +1,10 @@
 package request
 
-import "github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+import (
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+)
 
 // Redis' errors.
 const (
@@ -82,3 +86,12 @@ const (
 	errCursorItems  schema.Error = "ERR WITHCURSOR cannot be combined with NOCONTENT, WITHSCORES or similar options"
 	errHybridVector schema.Error = "ERR only VSIM of FT.HYBRID may yield distances"
 )
+
+// isOwnLimit reports whether an error rejects a request that Redis would accept.
+func isOwnLimit(text string) bool {
+	isLike := func(format schema.Error) bool {
+		start, _, _ := strings.Cut(string(format), "%")
+		return strings.HasPrefix(text, start)
+	}
+	return isLike(schema.OwnCode) && !isLike(errExpected) && !isLike(errHybridOption)
+}

@@ -139,12 +139,16 @@ func (c Command) run(a *arguments, out reply.Sink, m meter, execute func(job) er
 // Answer writes the reply to ctx.Args.
 func (c Command) Answer(ctx *call.Context, t Target) {
 	m := commandMeter{ctx}
-	c.run(newArguments(ctx.Args, t.Settings, m), ctx.Out, m, func(j job) error {
+	a := newArguments(ctx.Args, t.Settings, m)
+	c.run(a, ctx.Out, m, func(j job) error {
 		if err := j.gather(ctx, t, true); err != nil {
 			return err
 		}
 		return writeAnswer(j, ctx.Out)
 	})
+	if a.err != nil && isOwnLimit(a.err.Error()) {
+		ctx.ExceedLimit(a.err.Error())
+	}
 }
 
 // Partial replies with this group's partial result for ctx.Args, encoded as one string, or with an error.

@@ -11,6 +11,9 @@ func (e Error) Error() string { return string(e) }
 // With treats e as a format string for package fmt, and returns it formatted with args.
 func (e Error) With(args ...any) Error { return Error(fmt.Sprintf(string(e), args...)) }
 
+// OwnCode begins the errors that Redis does not have. Its own errors have no code.
+const OwnCode = "ERR "
+
 // ErrUnsupported is the error for a Redis feature that is not supported. Pass the name of the feature to With.
 const ErrUnsupported Error = "ERR %s is not supported"
 

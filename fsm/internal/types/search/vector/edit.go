@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 )
 
 // An update cannot be interrupted, so its work is limited by a budget that all vectors of the document share. Typical options and documents
@@ -21,15 +22,15 @@ type editor struct {
 	*graph
 	ef int
 
-	byBlob   map[string]uint32 // maps each vector to its node
-	byHeight pairSet           // all nodes, in the order that the method rank defines
-	unused   pairSet           // the free ids below nodes.Len(), as the first and last id of each range
+	byBlob   ordered.Map[string, uint32] // maps each vector to its node
+	byHeight pairSet                     // all nodes, in the order that the method rank defines
+	unused   pairSet                     // the free ids below nodes.Len(), as the first and last id of each range
 
 	walk walk // reused for its buffers; its budget also pays for choosing links
 }
 
 func newEditor(g *graph, ef int) *editor {
-	return &editor{graph: g, ef: max(ef, g.m), byBlob: map[string]uint32{}, byHeight: newPairSet(), unused: newPairSet(),
+	return &editor{graph: g, ef: max(ef, g.m), byBlob: ordered.NewMap[string, uint32](), byHeight: newPairSet(), unused: newPairSet(),
 		walk: walk{graph: g}}
 }
 
@@ -39,7 +40,7 @@ func (e *editor) update(doc uint32, removed, added []Vector, maxWork int64) int6
 	share := budget{&work, max(maxWork/int64(len(removed)+len(added)), minDistances*e.space.work)}
 	for _, v := range removed {
 		e.walk.budget = share
-		if id, ok := e.byBlob[v.blob]; ok && e.nodes.Get(id).owners > 1 {
+		if id, ok := ordered.Lookup(e.byBlob, v.blob); ok && e.nodes.Get(id).owners > 1 {
 			e.removeOwner(id, doc)
 		} else if ok {
 			e.delete(id)
@@ -47,7 +48,7 @@ func (e *editor) update(doc uint32, removed, added []Vector, maxWork int64) int6
 	}
 	for _, v := range added {
 		e.walk.budget = share
-		if id, ok := e.byBlob[v.blob]; ok {
+		if id, ok := ordered.Lookup(e.byBlob, v.blob); ok {
 			e.addOwner(id, doc)
 		} else if v.finite() {
 			e.insert(v, doc)
@@ -59,7 +60,7 @@ func (e *editor) update(doc uint32, removed, added []Vector, maxWork int64) int6
 // intern replaces vectors with the equal vectors that the nodes already hold, so that their bytes are stored only once.
 func (e *editor) intern(vectors []Vector) {
 	for i, v := range vectors {
-		if id, ok := e.byBlob[v.blob]; ok {
+		if id, ok := ordered.Lookup(e.byBlob, v.blob); ok {
 			vectors[i] = e.vector(id)
 		}
 	}
@@ -123,7 +124,7 @@ func (e *editor) surroundings(v Vector, height int) [][]candidate {
 func (e *editor) create(id uint32, v Vector, doc uint32, height int) {
 	e.nodes.Set(id, node{vector: v, first: doc, owners: 1})
 	e.links.Set(id, make([]links, height))
-	e.byBlob[v.blob] = id
+	e.byBlob.Set(v.blob, id)
 	e.byHeight.Set(e.rank(id), struct{}{})
 	e.nodesChanged()
 }
@@ -146,7 +147,7 @@ func (e *editor) delete(id uint32) {
 			}
 		}
 	}
-	delete(e.byBlob, e.vector(id).blob)
+	e.byBlob.Delete(e.vector(id).blob)
 	e.byHeight.Delete(e.rank(id))
 	e.release(id, id)
 	e.nodesChanged()

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -105,7 +106,7 @@ func (x *Index) loadNodes(r *reader) bool {
 			return false
 		}
 		v := vectors[position-1]
-		if _, taken := x.editor.byBlob[v.blob]; taken || !v.finite() {
+		if _, taken := ordered.Lookup(x.editor.byBlob, v.blob); taken || !v.finite() {
 			return false
 		}
 		x.editor.create(id, v, doc, x.graph.newHeight(id))
@@ -121,7 +122,7 @@ func (x *Index) loadOwners() bool {
 			if !v.finite() {
 				continue
 			}
-			id, ok := x.editor.byBlob[v.blob]
+			id, ok := ordered.Lookup(x.editor.byBlob, v.blob)
 			n := x.graph.nodes.Get(id)
 			if !ok || doc < n.first {
 				return false

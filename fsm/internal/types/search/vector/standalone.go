@@ -39,8 +39,8 @@ const MaxNodes = 1 << 28
 // A method that changes the graph must not run concurrently with any other call.
 type Graph struct {
 	graph  *graph
-	editor *editor // belongs to the fork after a call of Fork
-	size   int     // of a vector, in bytes
+	editor *editor
+	size   int // of a vector, in bytes
 }
 
 // NewGraph returns an empty graph for vectors with dim elements. m is the number of links that a new node gets in a layer. It must be at
@@ -123,7 +123,7 @@ func (g *Graph) WorkOfDistance() int64 { return g.graph.space.work }
 
 // Find returns the node that has a vector. It must not be called after Fork.
 func (g *Graph) Find(v Vector) (id uint32, found bool) {
-	id, found = g.editor.byBlob[v.blob]
+	id, found = ordered.Lookup(g.editor.byBlob, v.blob)
 	return id, found
 }
 
@@ -239,15 +239,12 @@ func (g *Graph) scan(s Search, best *ranking) {
 	}
 }
 
-// Fork returns a graph with the same contents, in constant time. From then on only the fork may be changed. Other goroutines may read g
-// during and after the call.
+// Fork returns a graph with the same contents, in constant time. g must not be changed again, unless the fork has been dropped.
+// Other goroutines may read g during and after the call.
 func (g *Graph) Fork() *Graph {
 	forked := *g.graph
 	forked.nodes = g.graph.nodes.Fork()
 	forked.links = g.graph.links.Fork()
 	forked.coOwners = ordered.CopyFrozenMap(g.graph.coOwners)
-	e := *g.editor
-	e.graph = &forked
-	e.walk = walk{graph: &forked}
-	return &Graph{graph: &forked, editor: &e, size: g.size}
+	return &Graph{graph: &forked, editor: g.editor.fork(&forked), size: g.size}
 }

@@ -25,8 +25,11 @@ func errSyntax(near string) error {
 	return Error("ERR syntax error in FILTER expression near: " + near[:min(len(near), maxShown)])
 }
 
+// ErrLimit begins the error for an expression that is too large. Redis does not have it.
+const ErrLimit = "ERR FILTER expression exceeds the limit"
+
 func errLimit(limit int, unit string) error {
-	return Error(fmt.Sprintf("ERR FILTER expression exceeds the limit of %d %s", limit, unit))
+	return Error(fmt.Sprintf("%s of %d %s", ErrLimit, limit, unit))
 }
 
 // Compile parses an expression. m counts the work of Compile, and of every call of Matches.
