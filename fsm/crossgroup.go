@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/agreement"
 	"github.com/redraftdb/redraft/fsm/internal/components/crossgroup"
 	"github.com/redraftdb/redraft/fsm/internal/components/transactions"
@@ -47,12 +48,17 @@ const (
 const (
 	// ReplyElsewhere is the status with which a group answers a command whose reply comes from another group.
 	ReplyElsewhere = crossgroup.Elsewhere
+	// ReplyAborted begins the error with which each command of a transaction is answered if a limit has stopped it in some group.
+	ReplyAborted = transactions.ErrAborted
 	// ReplyInParts is the status that begins the reply that a token keeps for a transaction that has spanned groups. PartHead.Once.Layout
 	// follows, and then an array with the replies of each part.
 	ReplyInParts = crossgroup.KeptParts
 	// ReplySlotsArrived is the error with which a part that has PartHead.Slots answers a read that must be sent again.
 	ReplySlotsArrived = crossgroup.SlotsArrived
 )
+
+// IsCheap reports whether a command that runs in one group, or is split, can be in a transaction without PartHead.Rehearsed.
+func IsCheap(spec *command.Spec) bool { return crossgroup.IsCheap(spec) }
 
 // ReadPartHead reads what PartHead.Append has written.
 func ReadPartHead(b []byte) (PartHead, error) { return crossgroup.ReadHead(b) }

@@ -113,13 +113,21 @@ func (t *Transaction) Awaited() (groups []int) {
 func (t *Transaction) HasAll(groups []int) bool {
 	all := true
 	for _, group := range groups {
-		if p := t.peer(group); len(p.inbox) == 0 {
-			all = false
-			t.starved = t.starved || p.closed
-		}
+		has := t.Has(group, 1)
+		all = all && has
 	}
 	return all
 }
+
+// Has is like HasAll, but for n pieces of data from one participant.
+func (t *Transaction) Has(group, n int) bool {
+	p := t.peer(group)
+	t.starved = t.starved || (len(p.inbox) < n && p.closed)
+	return len(p.inbox) >= n
+}
+
+// Inbox returns the data that Take would return from a participant, oldest first. The caller must not change it.
+func (t *Transaction) Inbox(group int) [][]byte { return t.peer(group).inbox }
 
 // Take returns the oldest data from a participant that it has not returned yet; see Queue.Send. HasAll must have returned true.
 func (t *Transaction) Take(group int) []byte {

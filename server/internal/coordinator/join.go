@@ -134,6 +134,9 @@ func (p *Plan) Layout() []byte {
 	return layout
 }
 
+// Where a kept reply has the layout, and the replies of the first part.
+const layoutAt, repliesAt = 1, 2
+
 // IsKept reports whether the reply that a token has kept is still in parts; see fsm.ReplyInParts.
 func IsKept(reply []byte) bool {
 	return output.IsArray(reply) && bytes.HasPrefix(reply[output.ReplyHead(reply):], []byte("+"+fsm.ReplyInParts+"\r\n"))
@@ -141,7 +144,6 @@ func IsKept(reply []byte) bool {
 
 // JoinKept is like Plan.Join, but for a reply for which IsKept has returned true.
 func JoinKept(out *output.Buffer, commands []Command, kept []byte) (ok bool) {
-	const layoutAt, repliesAt = 1, 2
 	elements := output.ElementsOf(kept)
 	if len(elements) < repliesAt {
 		return false

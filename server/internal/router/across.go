@@ -121,6 +121,7 @@ func (x *crossing) loggedParts() []*part {
 	c, call := x.client, x.call
 	head := fsm.PartHead{ID: c.router.nextID(call.size), Groups: x.plan.Groups(), Grace: core.TimeFor(call.size).Milliseconds(),
 		RESP3: c.Out.RESP3(), Pops: x.pops()}
+	head.Rehearsed = call.kind == transactionKind && call.has(writes) && c.node.Machine.HasLevel(fsm.LevelDefaults) && x.plan.MayExceedLimits()
 	if call.token != nil {
 		head.Once.Token = call.token.Token[:]
 		head.Once.Home = x.plan.Home
@@ -228,6 +229,10 @@ func (x *crossing) fail(failure errs.Failure) {
 
 func (x *crossing) join(out *output.Buffer, results []*Call, replies [][]byte) {
 	if x.call.kind == transactionKind {
+		if text := coordinator.AbortIn(replies); text != "" {
+			out.Error(text)
+			return
+		}
 		out.Array(len(x.commands))
 	}
 	if !x.plan.Join(out, replies) {
@@ -249,6 +254,11 @@ func (c *Call) joinKept(client *Client) {
 	x := client.newCrossing(c)
 	out := client.newOutput()
 	if c.kind == transactionKind {
+		if text := coordinator.AbortInKept(c.Reply); text != "" {
+			out.Error(text)
+			c.Reply = out.Buf
+			return
+		}
 		out.Array(len(x.commands))
 	}
 	if coordinator.JoinKept(out, describe(x.commands), c.Reply) { // otherwise a script has merely returned such an array

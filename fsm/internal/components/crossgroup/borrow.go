@@ -34,12 +34,16 @@ func (r *runner) lend(s *Step) (waits bool) {
 func (r *runner) runBorrowed(s *Step, out reply.Sink) {
 	loans := []loan{r.makeLoan(s)}
 	for _, group := range s.Groups[1:] {
-		loans = append(loans, readLoan(r.transaction.Take(group)))
+		loans = append(loans, readLoan(r.take(group)))
 	}
 	changes := make([][]byte, len(loans))
-	if i := slices.IndexFunc(loans, func(l loan) bool { return l.problem != "" }); i >= 0 {
+	switch i := slices.IndexFunc(loans, func(l loan) bool { return l.problem != "" }); {
+	case i >= 0:
 		out.Error(loans[i].problem)
-	} else {
+		r.machine.ExceedLimit(loans[i].problem)
+	case r.pass != nil:
+		changes = r.borrowOnce(loans, out)
+	default:
 		changes = r.runOnCopies(loans, out)
 	}
 	for i, group := range s.Groups[1:] {
@@ -67,16 +71,22 @@ func (r *runner) runOnCopies(loans []loan, out reply.Sink) [][]byte {
 	}
 
 	var changes [][]byte
-	problem := ""
+	problem, exceeded := "", ""
 	m.Isolate(trial.isolation(r.scratch), func() {
 		for _, l := range loans {
 			m.Entry().Shortage = max(m.Entry().Shortage, l.shortage)
 			r.applyAll(l.items)
 		}
+		hasSavepoint := m.BeginSavepoint()
 		trial.stage = beginning
 		r.apply(item, answer)
 		trial.stage = ended
 		r.inspect(func(ctx *machine.Context) { changes, problem = trial.changes(ctx) })
+		m.ExceedLimit(problem)
+		exceeded = m.ExceededLimit()
+		if hasSavepoint {
+			m.EndSavepoint()
+		}
 	})
 	if problem != "" {
 		out.Error(problem)
@@ -84,6 +94,9 @@ func (r *runner) runOnCopies(loans []loan, out reply.Sink) [][]byte {
 	}
 	if out != reply.Discard {
 		once.Replay(held.Encoded(), out)
+	}
+	if exceeded != "" {
+		return make([][]byte, len(loans))
 	}
 	return changes
 }
@@ -108,7 +121,9 @@ func (r *runner) emptyScratch() {
 	for db.Len() > 0 {
 		db.Delete(db.Nth(0))
 	}
-	db.FreeAll()
+	if !db.Memory().InSavepoint() {
+		db.FreeAll()
+	}
 }
 
 // applyAll runs items that another group has decided on, and discards their replies.

@@ -51,7 +51,7 @@ func (r *runner) applyClaimed(s *Step, out reply.Sink) {
 	own := readClaim(r.part.claim)
 	first := own.position
 	for _, group := range r.others(s) {
-		first = min(first, readClaim(r.transaction.Take(group)).position)
+		first = min(first, readClaim(r.take(group)).position)
 	}
 	switch {
 	case own.position != first:

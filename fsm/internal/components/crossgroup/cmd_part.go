@@ -72,7 +72,7 @@ func (p *parsed) isAlone() bool { return len(p.head.Groups) == 1 }
 
 // level returns the feature level that the part needs.
 func (p *parsed) level() uint64 {
-	if p.head.Bundle || p.head.Slots != nil {
+	if p.head.Bundle || p.head.Slots != nil || p.head.Rehearsed {
 		return call.LevelDefaults
 	}
 	return call.LevelProduction

@@ -26,6 +26,7 @@ type Head struct {
 	Bundle    bool       // the commands are those of a pipeline (bundle.go)
 	Publishes bool       // with Bundle: the part of group 0 has PUBLISH
 	Slots     *slots.Set // if not nil, the only command uses all keys, and the group must own exactly these slots (allkeys.go)
+	Rehearsed bool       // the groups first find out whether a limit would stop the transaction (rehearsal.go)
 }
 
 // The bits of the number that says what kind of part a head describes.
@@ -34,11 +35,13 @@ const (
 	kindBundle
 	kindPublishes
 	kindAllKeys
+	kindRehearsed
 	knownKinds = 1<<iota - 1
 )
 
 func (h *Head) kind() int64 {
-	return kindPops*numberOf(h.Pops) | kindBundle*numberOf(h.Bundle) | kindPublishes*numberOf(h.Publishes) | kindAllKeys*numberOf(h.Slots != nil)
+	return kindPops*numberOf(h.Pops) | kindBundle*numberOf(h.Bundle) | kindPublishes*numberOf(h.Publishes) | kindAllKeys*numberOf(h.Slots != nil) |
+		kindRehearsed*numberOf(h.Rehearsed)
 }
 
 // Once is what a part needs to know about the RAFT ONCE token of its transaction.
@@ -106,6 +109,7 @@ func ReadHead(b []byte) (h Head, err error) {
 	h.RESP3 = readInt(&r) != 0
 	kind := readInt(&r)
 	h.Pops = kind&kindPops != 0
+	h.Rehearsed = kind&kindRehearsed != 0
 	h.Bundle = kind&kindBundle != 0
 	h.Publishes = kind&kindPublishes != 0
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
@@ -130,8 +134,8 @@ func ReadHead(b []byte) (h Head, err error) {
 	if !r.Done() || !validID || len(h.Groups) == 0 || !isSet(h.Groups) || !slices.IsSorted(h.Groups) {
 		return h, agreement.ErrFormat
 	}
-	mixesKinds := (h.Bundle || h.Slots != nil) && (h.Pops || len(h.Steps) > 0 || len(h.Once.Token) > 0)
-	if kind > knownKinds || mixesKinds || (h.Publishes && h.Groups[0] != 0) {
+	mixesKinds := (h.Bundle || h.Slots != nil) && (h.Pops || h.Rehearsed || len(h.Steps) > 0 || len(h.Once.Token) > 0)
+	if kind > knownKinds || mixesKinds || (h.Rehearsed && len(h.Groups) < 2) || (h.Publishes && h.Groups[0] != 0) {
 		return h, agreement.ErrFormat
 	}
 	return h, nil

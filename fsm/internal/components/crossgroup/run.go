@@ -60,6 +60,15 @@ func (h host) Run(t *agreement.Transaction) agreement.Progress {
 	if r.awaitsWrites() {
 		return agreement.Waiting
 	}
+	if r.part.awaitsPerformance() {
+		if r.mustPause() {
+			return agreement.Paused
+		}
+		decided := r.rehearse()
+		if !decided {
+			return agreement.Waiting
+		}
+	}
 	if !r.part.isIndependent() {
 		h.feed.BeginPart(changefeed.Transaction(t.ID))
 	}
@@ -131,6 +140,7 @@ type runner struct {
 	transaction *agreement.Transaction
 	part        *part
 	now         int64 // the entry's clock
+	pass        *pass // nil unless the part is rehearsed, and its commands are running
 }
 
 func (r *runner) run() agreement.Progress {
@@ -138,10 +148,9 @@ func (r *runner) run() agreement.Progress {
 	if !p.waiting && r.mustPause() {
 		return agreement.Paused
 	}
-	if !p.started {
-		p.started = true
-		p.beginRecording(r.tickets)
-		p.budget = m.State().LongItemWork(len(p.item))
+	r.start()
+	if p.awaitsPerformance() {
+		r.perform()
 	}
 	for p.next < len(p.commands) {
 		if (p.waiting && !r.hasMessages(p.head.step(p.next))) || r.awaitsTurnToLend() {
@@ -168,6 +177,15 @@ func (r *runner) run() agreement.Progress {
 	return agreement.Done
 }
 
+// start must be called before a command of the part runs.
+func (r *runner) start() {
+	if p := r.part; !p.started {
+		p.started = true
+		p.beginRecording(r.tickets)
+		p.budget = r.machine.State().LongItemWork(len(p.item))
+	}
+}
+
 // mustPause reports whether the entry has done enough. Each entry runs at least one command, so that other items cannot starve the parts.
 func (r *runner) mustPause() bool {
 	return r.ran && r.machine.Entry().Work >= r.machine.State().EntryWork()
@@ -179,16 +197,14 @@ func (r *runner) others(s *Step) []int {
 }
 
 // hasMessages reports whether everything that a waiting step needs has arrived.
-func (r *runner) hasMessages(s *Step) bool {
-	senders := r.others(s)
-	if s.Kind == Borrowed && !r.borrows(s) {
-		senders = s.Groups[:1]
-	}
-	return r.transaction.HasAll(senders)
-}
+func (r *runner) hasMessages(s *Step) bool { return r.hasData(r.senders(s)) }
 
-func (r *runner) send(group int, data []byte) {
-	r.section().queue.Send(r.transaction, group, data, r.now)
+// senders returns the groups that a step waits for.
+func (r *runner) senders(s *Step) []int {
+	if s.Kind == Borrowed && !r.borrows(s) {
+		return s.Groups[:1]
+	}
+	return r.others(s)
 }
 
 // runCommand runs the next command, or the next phase of it, with the limits that the part was proposed with.
@@ -214,7 +230,7 @@ func (r *runner) runCommand() {
 		r.machine.RunPending(reply.Discard, func() { p.waiting = r.begin(step) })
 	}
 	if !begins || !p.waiting {
-		r.answer(r.sink(r.transaction.ID))
+		r.answer(r.replySink())
 	}
 
 	entry.Work += p.budget - r.ctx.Budget
@@ -250,7 +266,7 @@ func (r *runner) answer(out reply.Sink) {
 	p.waiting = false
 	p.claim = nil
 	p.next++
-	if w := r.waiters[r.transaction.ID]; w != nil {
+	if w := r.waiters[r.transaction.ID]; w != nil && !r.isRehearsing() {
 		w.answered++
 	}
 }
@@ -258,6 +274,8 @@ func (r *runner) answer(out reply.Sink) {
 func (r *runner) complete(out reply.Sink) {
 	p := r.part
 	switch s := p.head.step(p.next); {
+	case r.pass != nil && r.pass.failure != "":
+		out.Error(r.pass.failure)
 	case p.stopped:
 		machine.RefuseSlot(out)
 	case s == nil && p.cancelled:
@@ -266,6 +284,8 @@ func (r *runner) complete(out reply.Sink) {
 		out.Error(SlotsArrived)
 	case p.head.Bundle:
 		r.machine.RunDated(p.commands[p.next], func() { r.apply(p.commands[p.next], out) })
+	case r.isExempt(s):
+		r.withoutLimits(func() { r.apply(p.commands[p.next], out) })
 	case s == nil:
 		r.apply(p.commands[p.next], out)
 	case s.Kind == Split:
@@ -276,15 +296,18 @@ func (r *runner) complete(out reply.Sink) {
 		r.runBorrowed(s, out)
 	default:
 		if p.waiting {
-			r.applyChanges(r.transaction.Take(s.Groups[0]))
+			r.applyChanges(r.take(s.Groups[0]))
 		}
 		out.Status(Elsewhere)
 	}
 }
 
 func (r *runner) apply(item []byte, out reply.Sink) {
-	seed := machine.ItemSeed(r.machine.Entry().Seed^r.transaction.ID.Serial, r.part.next)
-	r.ctx.Apply(item, seed, out)
+	seed := r.machine.Entry().Seed
+	if r.pass != nil {
+		seed = r.pass.seed
+	}
+	r.ctx.Apply(item, machine.ItemSeed(seed^r.transaction.ID.Serial, r.part.next), out)
 }
 
 // applyPiece runs this group's share of a command. A write must not fail for lack of work or memory, because the other groups have run

@@ -50,6 +50,8 @@ type part struct {
 	tooLong   bool   // with a token: the replies are too long to keep
 	refused   bool   // with a token: the only command has failed in a way that leaves the token unused
 
+	rehearsal rehearsal // with Head.Rehearsed
+
 	replies *tickets.Recorder // with a ticket: records the replies. It is not replicated, and nil if this node has missed some
 }
 
@@ -141,7 +143,11 @@ func (p *part) append(dst []byte) []byte {
 		numberOf(p.waiting), numberOf(p.tooLong), numberOf(p.refused), numberOf(p.cancelled), numberOf(p.stopped))
 	dst = wire.AppendBytes(dst, p.claim)
 	dst = wire.AppendBytes(dst, p.recorded)
-	return wire.AppendBytes(dst, p.item)
+	dst = wire.AppendBytes(dst, p.item)
+	if p.head.Rehearsed {
+		dst = p.rehearsal.append(dst)
+	}
+	return dst
 }
 
 func load(st *state.State, value []byte) error {
@@ -190,8 +196,12 @@ func (s *section) readPart(r *wire.Reader) error {
 	if err := p.parse(p.item); err != nil {
 		return err
 	}
+	valid := true
+	if p.head.Rehearsed {
+		p.rehearsal, valid = readRehearsal(r, len(p.head.Groups))
+	}
 	t := s.queue.Find(p.head.ID)
-	if t == nil || s.parts[t.ID] != nil || !slices.Equal(t.Groups, p.head.Groups) || p.next > len(p.commands) {
+	if !valid || t == nil || s.parts[t.ID] != nil || !slices.Equal(t.Groups, p.head.Groups) || p.next > len(p.commands) {
 		return agreement.ErrFormat
 	}
 	s.add(t.ID, p)

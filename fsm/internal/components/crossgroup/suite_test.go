@@ -178,6 +178,7 @@ func TestSuite(t *testing.T) {
 		l.Want("LLEN a", ":1")
 		p[1].Want("LLEN b", ":1")
 
+		checkRehearsals(t, p)
 		checkRefusedFlush(p)
 		checkShardChannel(t, p)
 		checkExpiredHeldKey(t, p)
