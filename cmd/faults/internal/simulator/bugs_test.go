@@ -50,6 +50,7 @@ var seededBugs = []struct {
 	{"unordered-pipelines", []string{"pipelines", "appends"}},
 	{"unchecked-reads", []string{"pipelines", "appends"}},
 	{"flush-by-group", nil},
+	{"no-rollback", []string{"limits"}},
 	{"leave-together", []string{"terminate"}},
 }
 

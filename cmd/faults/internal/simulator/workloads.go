@@ -41,6 +41,7 @@ func workloads() []workloadKind {
 		{"appends", 70, spansGroups, (*world).newAppends},
 		{"bank", 50, spansGroups, (*world).newBank},
 		{"pops", 35, spansGroups, plain(new(workload.Pops))},
+		{"limits", 30, isNewest, (*world).newLimits},
 		{"types", 50, func(p *Plan) bool { return p.Level >= fsm.LevelProduction }, plain(new(workload.Types))},
 		{"lasting", 100, func(p *Plan) bool { return p.Clocks == minorityClocks }, (*world).newLasting},
 		{"moves", 100, func(p *Plan) bool { return p.Sharded }, (*world).newMoves},
@@ -87,6 +88,10 @@ func (w *world) newBackups() (workload.Workload, error) {
 
 func (w *world) newLasting() (workload.Workload, error) {
 	return &workload.Lasting{BeganBehind: w.wrongClocks.BeganBehind}, nil
+}
+
+func (w *world) newLimits() (workload.Workload, error) {
+	return &workload.Limits{Tokens: w.plan.keepsTokens()}, nil
 }
 
 func (w *world) newMoves() (workload.Workload, error) {

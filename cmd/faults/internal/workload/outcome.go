@@ -28,8 +28,10 @@ func outcome(err error) history.Outcome {
 	if err != nil && !errors.As(err, &refusal) {
 		return history.Unknown
 	}
-	if strings.HasPrefix(string(refusal), "ERR the command needs more work") {
-		return history.NotApplied
+	for _, limit := range []string{"ERR the command needs more work", "ERR Script stopped", "ERR value is out of range: "} {
+		if strings.HasPrefix(string(refusal), limit) {
+			return history.NotApplied
+		}
 	}
 	code, _, _ := strings.Cut(string(refusal), " ")
 	switch code {
