@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"slices"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/faults/internal/workload"
@@ -43,6 +44,7 @@ func workloads() []workloadKind {
 		{"pops", 35, spansGroups, plain(new(workload.Pops))},
 		{"limits", 30, isNewest, (*world).newLimits},
 		{"types", 50, func(p *Plan) bool { return p.Level >= fsm.LevelProduction }, plain(new(workload.Types))},
+		{"times", 40, func(p *Plan) bool { return p.Level >= fsm.LevelDefaults }, (*world).newTimes},
 		{"lasting", 100, func(p *Plan) bool { return p.Clocks == minorityClocks }, (*world).newLasting},
 		{"moves", 100, func(p *Plan) bool { return p.Sharded }, (*world).newMoves},
 	}
@@ -84,6 +86,13 @@ func (w *world) newFiller() (workload.Workload, error) {
 
 func (w *world) newBackups() (workload.Workload, error) {
 	return &workload.Backups{Restore: w.restore}, nil
+}
+
+func (w *world) newTimes() (workload.Workload, error) {
+	p := w.plan
+	clocksAgree := p.Clocks == rightClocks || p.Clocks == skewedClocks
+	disksFill := slices.ContainsFunc(p.Faults, func(name string) bool { return name == "full-disk" || name == "full-disks" || name == "short-disk" })
+	return &workload.Times{AcrossGroups: spansGroups(p) && clocksAgree, DisksFill: disksFill}, nil
 }
 
 func (w *world) newLasting() (workload.Workload, error) {
