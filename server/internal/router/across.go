@@ -153,7 +153,7 @@ func (x *crossing) send(parts []*part) []*Call {
 		queue := make([]Call, len(p.Pieces))
 		for j, piece := range p.Pieces {
 			whole := &x.commands[piece.Command]
-			queue[j] = Call{Info: whole.Info, Args: piece.Args, Remember: whole.Remember}
+			queue[j] = Call{Info: whole.Info, Args: piece.Args, Remember: whole.Remember, arrival: x.call.arrival}
 		}
 		call := NewTransaction(c.router.exec, execArgs, queue)
 		call.slot = command.NoSlot

@@ -132,6 +132,7 @@ func (t *copyTarget) draftQueue(call *Call) (author *logitem.Origin, watched []b
 		}
 		h := c.itemHeader(q)
 		h.Author = nil
+		h.Arrival = t.arrivalOf(q) // set only in a part, which runs after its own entry
 		tracked = tracked || h.Tracked
 		items[i] = logitem.Draft{Header: h, Args: q.Args}
 		if q.Route == commands.AsScript {

@@ -318,7 +318,9 @@ func (r *runner) applyPiece(out reply.Sink) {
 		r.apply(item, out)
 		return
 	}
-	r.withoutLimits(func() { r.apply(item, out) })
+	r.withoutLimits(func() {
+		r.machine.RunDated(item, func() { r.apply(item, out) })
+	})
 }
 
 // withoutLimits calls run, whose commands then cannot fail for lack of work or memory. Their work counts only toward the entry's limit.

@@ -58,8 +58,27 @@ func TestSamplesBehindSlowCommit(t *testing.T) {
 		harness.AlwaysSimulated(t, func(t *harness.T) {
 			c := t.StartSpread(4, harness.AvoidElections()...)
 			testPipelinedSamples(t, c.Nodes, shardedPlaces(t, c))
+			testSamplesAcrossGroups(t, c.Nodes, shardedPlaces(t, c)[0])
 		})
 	})
+}
+
+// testSamplesAcrossGroups sends each sample to series in two groups, without waiting for replies.
+func testSamplesAcrossGroups(t *harness.T, nodes []*harness.Node, p place) {
+	c, keys := p.connect(), []string{p.key("near"), p.farTag + "far"}
+	for _, key := range keys {
+		c.do("TS.CREATE", key)
+	}
+	sendDuringStall(nodes, func(int) { c.send("TS.MADD", keys[0], "*", "1", keys[1], "*", "1") })
+	times := make([][]int64, len(keys))
+	for range samples {
+		for i, answer := range elements(c.receive()) {
+			times[i] = append(times[i], number(answer))
+		}
+	}
+	for i, key := range keys {
+		expectSpacing(t, key, times[i])
+	}
 }
 
 // testPipelinedSamples sends samples on one connection, without waiting for replies. Meanwhile other clients write, and advance the clock.
