@@ -29,27 +29,29 @@ func workloads() []workload {
 	}
 }
 
-// TestOneEntry: a pipeline takes one entry in each group that it writes to, at every place.
+// TestOneEntry: a pipeline takes one entry, at every place. If it writes to several groups, each of them needs at most one more entry for the
+// report of each other group, however long the pipeline is.
 func TestOneEntry(t *testing.T) {
 	harness.AlwaysSimulated(t, func(t *harness.T) {
 		c := startCluster(t, 4)
-		c.everywhere(check{"one group", func(p place) { p.expectOneEntry(p.group) }}, check{"inline", inlineCommands})
+		c.everywhere(check{"one group", func(p place) { p.expectFewEntries(p.group) }}, check{"inline", inlineCommands})
 		if !testing.Short() {
-			t.Run("all groups", func(t *harness.T) { c.place(t, home).expectOneEntry(c.Groups()[1:]...) })
+			t.Run("all groups", func(t *harness.T) { c.place(t, home).expectFewEntries(c.Groups()[1:]...) })
 		}
 	})
 }
 
-// expectOneEntry counts the best of three attempts, because a group also writes entries of its own, and a new script may take an entry.
-func (p place) expectOneEntry(groups ...harness.Group) {
+// expectFewEntries counts the best of three attempts, because a group also writes entries of its own, and a new script may take an entry.
+func (p place) expectFewEntries(groups ...harness.Group) {
 	c := p.dial()
+	limit := int64(len(groups))
 	for _, w := range workloads() {
 		least := int64(math.MaxInt64)
-		for attempt := 0; attempt < 3 && least > 1; attempt++ {
+		for attempt := 0; attempt < 3 && least > limit; attempt++ {
 			least = min(least, p.countEntries(c, w, groups))
 		}
-		if least != 1 {
-			p.t.Errorf("%s: the pipeline takes %d entries of a group, want 1", w.name, least)
+		if least < 1 || least > limit {
+			p.t.Errorf("%s: the pipeline takes %d entries of a group, want 1 to %d", w.name, least, limit)
 		}
 	}
 }
