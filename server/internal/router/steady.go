@@ -4,7 +4,6 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/consistency"
-	"github.com/redraftdb/redraft/server/internal/seeded"
 )
 
 // Each group answers the reads of a round from a state of its own, so a later read may get an older state than an earlier one. A client that
@@ -32,7 +31,7 @@ func (r *Request) beginCheckingReads() {
 
 // mayFollow is step 3. It reports whether the next call of the round may run.
 func (s *sequence) mayFollow(call *Call) bool {
-	return s.lastRead == nil || s.lastRead == call.batch || s.lastRead.target.isSteady() || seeded.Bug == seeded.UncheckedReads
+	return s.lastRead == nil || s.lastRead == call.batch || s.lastRead.target.isSteady()
 }
 
 // noteRead must be called after a target has worked on the next call of the round.

@@ -18,8 +18,6 @@ const (
 	AssumePresent = "assume-present"
 	// UnorderedPipelines: the commands of a plain connection go to all their groups at once, as in cluster mode.
 	UnorderedPipelines = "unordered-pipelines"
-	// UncheckedReads: pipelined reads go on to another group, even if the previous group has shown them a newer state.
-	UncheckedReads = "unchecked-reads"
 	// FlushByGroup: each group runs the flush of a plain connection by itself.
 	FlushByGroup = "flush-by-group"
 	// ZoneBlind: the planner does not learn the zones of the nodes.

@@ -48,8 +48,7 @@ var seededBugs = []struct {
 	{"unkept-replies", []string{"appends", "bank"}},
 	{"assume-present", []string{"queue", "kill"}},
 	{"unordered-pipelines", []string{"pipelines", "appends"}},
-	{"unchecked-reads", []string{"pipelines", "appends"}},
-	{"flush-by-group", nil},
+	{"flush-by-group", []string{"flushes"}},
 	{"no-rollback", []string{"limits"}},
 	{"leave-together", []string{"terminate"}},
 }

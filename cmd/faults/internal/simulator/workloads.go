@@ -43,6 +43,7 @@ func workloads() []workloadKind {
 		{"bank", 50, spansGroups, (*world).newBank},
 		{"pops", 35, spansGroups, plain(new(workload.Pops))},
 		{"limits", 30, isNewest, (*world).newLimits},
+		{"flushes", 10, spansGroups, plain(new(workload.Flushes))},
 		{"types", 50, func(p *Plan) bool { return p.Level >= fsm.LevelProduction }, plain(new(workload.Types))},
 		{"times", 40, func(p *Plan) bool { return p.Level >= fsm.LevelDefaults }, (*world).newTimes},
 		{"lasting", 100, func(p *Plan) bool { return p.Clocks == minorityClocks }, (*world).newLasting},
@@ -104,5 +105,5 @@ func (w *world) newLimits() (workload.Workload, error) {
 }
 
 func (w *world) newMoves() (workload.Workload, error) {
-	return &workload.Moves{Reshape: w.plan.Reshape, LargeSlots: w.rand.IntN(5) == 0}, nil
+	return &workload.Moves{Reshape: w.plan.Reshape, LargeSlots: w.rand.IntN(5) == 0, Flushed: w.plan.hasWorkload("flushes")}, nil
 }
