@@ -16,7 +16,7 @@ redis.register_function('ttl', function() left = left or redis.call('PTTL', 'pre
 redis.register_function('once', function() id = id or redis.call('INCR', 'ids') return id end)`
 
 // TestLibraryVariables: from level 13 on, a function fails if it keeps state in its library, in the same way on a machine that has just
-// restored a snapshot. It may cache what it has read.
+// restored a snapshot, and none of its writes remain. It may cache what it has read.
 func TestLibraryVariables(t *testing.T) {
 	t.Parallel()
 	l := machinetest.NewLogAt(t, call.LevelDefaults-1)
@@ -34,6 +34,7 @@ func TestLibraryVariables(t *testing.T) {
 		l.Says("keeps state in the library's variable 'n'", "FCALL count 0")
 		l.Says("keeps state in the library's variable 'left'", "FCALL ttl 0")
 		l.Says("keeps state in the library's variable 'id'", "FCALL once 0")
+		l.Says(":0", "EXISTS id ids")
 	}
 	machinetest.RequireEqual(t, l, twin)
 }
