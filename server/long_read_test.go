@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
@@ -50,10 +51,12 @@ func TestRelayedReadEndsWithoutClient(t *testing.T) {
 	})
 }
 
-// TestSlotMovesDuringKeys: a KEYS that has its view is not repeated because a slot leaves the group.
+// TestSlotMovesDuringKeys: a KEYS that has its view is not repeated because a slot leaves the group. From level 13 on, a linearizable
+// KEYS would be repeated anyway, because the writes that reveal its view also change the group.
 func TestSlotMovesDuringKeys(t *testing.T) {
 	t.Parallel()
-	c := startThreeGroups(t)
+	c, spread := startGroupsAtLevel(t, fsm.LevelProduction)
+	spread()
 	key := "{foo}" + strings.Repeat("a", 20_000) // in group 2, which is read last
 	c.client.expect("SET "+key+" 1", "+OK")
 	m, requests, writer := c.groups[2].m, 0, c.node.dial()
