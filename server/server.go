@@ -49,6 +49,8 @@ type Options struct {
 	Version string
 	// RunID is run_id in INFO: 40 hexadecimal digits, new at each start.
 	RunID string
+	// ClientIDBase is added to the IDs of clients, which otherwise count from 1.
+	ClientIDBase uint64
 	// ConfigFile is the path that INFO shows and CONFIG REWRITE writes; empty if there is none.
 	ConfigFile string
 	// Supervisor is process_supervised in INFO, such as "systemd"; empty if there is none.
@@ -219,7 +221,7 @@ func (s *Server) prepareClients(rules session.Rules) (err error) {
 		return err
 	}
 	s.sessions = session.NewHost(session.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, Rules: rules,
-		Loop: s.loop})
+		Loop: s.loop, IDBase: s.options.ClientIDBase})
 	s.relayHost = relayhost.NewHost(relayhost.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router,
 		NewID: s.sessions.NewID, Patience: heartbeatTimeout})
 	return nil

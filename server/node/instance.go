@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"crypto/rand"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -153,6 +154,7 @@ func (in *instance) build(events *event.Journal) (err error) {
 		WallClock:     o.WallClock,
 		Version:       o.Version,
 		RunID:         randomHex(20),
+		ClientIDBase:  randomIDBase(),
 		ConfigFile:    o.ConfigFile,
 		Supervisor:    given.Process.Supervisor,
 		WaitReason:    in.wait.Reason,
@@ -175,6 +177,14 @@ func (in *instance) build(events *event.Journal) (err error) {
 	in.server.Serve(in.local)
 	in.http = httpport.New(in.ctx, httpport.Options{Setup: o, Server: in.server, Profiles: given.Profiles, Fatal: in.fail, Log: in.log})
 	return nil
+}
+
+// randomIDBase chooses where the IDs of clients begin. Behind a load balancer, CLIENT KILL or CLIENT TRACKING REDIRECT may reach another
+// node than the one that gave out the ID, and must not find a stranger there. The IDs stay below 2^53, so that JavaScript and Lua can hold them.
+func randomIDBase() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return binary.BigEndian.Uint64(b[:]) >> 12
 }
 
 // randomHex returns n random bytes in hexadecimal.

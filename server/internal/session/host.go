@@ -56,6 +56,7 @@ type Config struct {
 	Router  *router.Router
 	Rules   Rules
 	Loop    *eventloop.Loop
+	IDBase  uint64 // the IDs of sessions follow it
 }
 
 // NewHost returns a Host without sessions.
@@ -64,6 +65,7 @@ func NewHost(c Config) *Host {
 	if h.node.ClusterMode != nil {
 		h.gates = gates(gate{check: slotGate, eachCall: true})
 	}
+	h.sessions.next = c.IDBase
 	h.HandshakeTimeout.Store(int64(handshakeTimeout))
 	h.StartWait.Store(int64(startWait))
 	h.SetClock(h.node.Stats.Started)
