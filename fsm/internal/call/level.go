@@ -83,6 +83,22 @@ const (
 	LevelProduction = 12
 
 	// LevelDefaults corrects the results that were wrong with default settings.
+	//   - Entries have the time of each proposal, and items say when their command arrived. The clock advances before each item. TIME in a
+	//     script returns distinct, increasing microseconds, and the timestamp * of a sample is its arrival.
+	//   - Scripts and transactions run inside a savepoint, and redraft's own limits roll them back. A part of a cross-group transaction may be
+	//     rehearsed. In the other parts, cheap commands run without limits.
+	//   - Functions fail if they keep state in their library's variables (lua.Limits.Stateless).
+	//   - The ticket of a blocking command names the client's node. A new term cancels the blocking pops that wait for their turn among
+	//     transactions across groups.
+	//   - When any group refuses an item, it also refuses the rest of the proposal. Parts of transactions may carry the commands of a pipeline,
+	//     or commands on all keys, and large loans take turns (package crossgroup).
+	//   - Leaders no longer propose redraft-pass-on: nodes fetch the messages of data groups from their members.
+	//   - The commands of modules have the ACL categories of Redis (acl.Membership).
+	//   - Compaction rules keep a history, variances are accurate, and the commands on time series parse their arguments in order.
+	//   - Vector searches choose the length of their walk (vector.Query.Adaptive). Queries find more spellings, and reject unknown fields
+	//     (query.Options.Variants and CheckFields). FT.SUGADD stores a text or rejects it.
+	//   - CF.INSERT stays within cf-max-expansions, and RESTORE needs room for its value.
+	//   - An unsupported regular expression in a JSON document is an error. JSON.GET reports a reply that is too long before it rejects FORMAT.
 	LevelDefaults = 13
 )
 
