@@ -145,7 +145,7 @@ func (a *Applier) Apply(l *raft.Log) any {
 	a.OnApply(l.Index, head.Timestamp)
 	now := time.Now()
 	a.Snapshotter.NoteApplyTime(now.Sub(began))
-	clear(a.items)
+	a.releaseBuffers()
 	a.LastClock.Store(&proposal.Reading{Timestamp: head.Timestamp, At: now})
 	a.advance(l.Index, len(l.Data))
 	a.Proposer.Requests().Applied(head.Sources, l.Index, l.Term, applied)
@@ -173,6 +173,16 @@ func (a *Applier) fromDisk(l *raft.Log) *raft.Log {
 		return l
 	}
 	return nil
+}
+
+// releaseBuffers forgets the entry that was just applied. Buffers that an unusually long entry has grown are not kept.
+func (a *Applier) releaseBuffers() {
+	const keptItems = 4096
+	clear(a.items)
+	if cap(a.items) > keptItems {
+		a.items = nil
+		a.times = nil
+	}
 }
 
 // PrepareEntry corrects the head of an entry so that its timestamp is not before the Machine's clock, and returns the items to apply. term
