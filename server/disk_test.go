@@ -24,7 +24,7 @@ func TestDisksFull(t *testing.T) {
 			c.expect("get a", "1")
 			c.expect("expire a 1000", ":1")
 			c.expect("eval \"return redis.call('get',KEYS[1])\" 1 a", "1")
-			c.expect("eval \"return redis.call('set',KEYS[1],'1')\" 1 a", refused+" script: caeeee01384f6b04384c56d69c27aa65287fb306, on @user_script:1.")
+			c.expect("eval \"return redis.call('set',KEYS[1],'1')\" 1 a", refused) // it stops the script, like any limit of redraft's own
 			c.expect("multi", "+OK")
 			c.expect("del nothing", "+QUEUED")
 			c.expect("exec", "[:0]")

@@ -320,8 +320,10 @@ func TestExpensiveMessages(t *testing.T) {
 				for range test.times {
 					sends.do("publish c " + test.message)
 				}
-				if got := sends.do("exec"); !strings.HasSuffix(got, ":0]") && name != "patterns" {
-					t.Errorf("EXEC returned %s, want no receiver for the last message", got)
+				// The messages are delivered when the transaction can no longer be rolled back, so its replies count all subscribers.
+				receivers := slices.Repeat([]string{fmt.Sprint(":", 10*len(test.subscribe))}, test.times)
+				if got := sends.do("exec"); got != fmt.Sprint(receivers) && name != "patterns" {
+					t.Errorf("EXEC returned %s, want %s", got, receivers)
 				}
 				for _, c := range clients {
 					_, _ = io.Copy(io.Discard, c.in) // until the client is disconnected

@@ -92,5 +92,5 @@ var cases = []limitCase{
 	{what: "the values that one command copies from or to another group", elsewhere: "cmd/redraft/internal/e2e/crossgroup.TestFeatures"},
 	{what: "a key that is constantly overwritten while its slot moves",
 		elsewhere: "server/mover.TestKeyThatIsAlwaysReplacedCancelsTheMoveOfItsSlot"},
-	{what: "a group's messages queued for nodes outside the group", elsewhere: "server/internal/groups.TestPassQueueLimit"},
+	{what: "a group's messages that a node outside the group has not fetched yet", elsewhere: "server/internal/remote.TestBacklogIsBounded"},
 }

@@ -52,7 +52,7 @@ func rightsChanged(p place) {
 	resume()
 	admin.Expect("OK")
 	r.verify(allowed{reads: "ok TRYAGAIN", readsAll: "ok TRYAGAIN", queues: "ok NOPERM", writes: "NOPERM TRYAGAIN EXECABORT ERR",
-		blocks: "NOPERM TRYAGAIN", flushes: "NOPERM TRYAGAIN UNCERTAIN", watched: "<nil> TRYAGAIN EXECABORT"})
+		blocks: "NOPERM TRYAGAIN", waits: "closed", flushes: "NOPERM TRYAGAIN UNCERTAIN", watched: "<nil> TRYAGAIN EXECABORT"})
 }
 
 // leaderLost sends the requests while the leader can still replicate entries, but does not learn that they are committed. A node that has a
