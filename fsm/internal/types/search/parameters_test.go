@@ -33,7 +33,7 @@ func TestParametersTakeEffect(t *testing.T) {
 	for _, c := range []struct{ name, value, command, want string }{
 		{"default-dialect", "2", "FT.SEARCH i @n==3 NOCONTENT", `*2 :1 "3"`},
 		{"default-dialect", "2", "FT.EXPLAIN i @n==3", "NUMERIC"},
-		{"default-dialect", "2", "FT.SPELLCHECK i @other:x", "Unknown field"},
+		{"default-dialect", "2", "FT.SPELLCHECK i $x", "No such parameter"},
 		{"default-scorer", "docscore", "FT.AGGREGATE i word ADDSCORES LIMIT 0 1", `"__score" "1"`},
 		{"bm25std-tanh-factor", "7", "FT.SEARCH i word SCORER BM25STD.TANH WITHSCORES EXPLAINSCORE", "stretch factor 1/7"},
 		{"max-search-results", "2", "FT.SEARCH i * NOCONTENT", `*3 :12 "0" "1"`},
