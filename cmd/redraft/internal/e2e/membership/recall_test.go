@@ -80,7 +80,7 @@ func awaitSavedMembers(t *harness.T, nodes []*harness.Node) {
 	}
 }
 
-// TestEmptiedFirstNodeWithoutLeader: only one other member runs. The emptied node must wait, also if it has a backup to restore.
+// TestEmptiedFirstNodeWithoutLeader: only one other member runs. The emptied node must wait, even if it has a backup to restore.
 func TestEmptiedFirstNodeWithoutLeader(t *testing.T) {
 	harness.Simulated(t, testEmptiedFirstNodeWithoutLeader)
 }
