@@ -14,7 +14,7 @@ type Origin struct {
 	Request     uint64 // which of the client's blocking commands; 0 for the client itself
 }
 
-// A Process is one run of a node. The zero value is no process.
+// A Process is one run of a node. The zero value matches no node.
 type Process struct {
 	Node        string
 	Incarnation uint64
