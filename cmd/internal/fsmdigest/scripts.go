@@ -35,11 +35,14 @@ func (w *world) scriptSource() string {
 }
 
 // library returns the source of a library with the functions NAME_write and NAME_read. Both run the command that is passed as their
-// arguments.
+// arguments. For a command of five words, NAME_write also counts in a variable of the library, which fails from feature level 13 on.
 func library(name string) string {
 	const source = `#!lua name=%[1]s
 local calls = 0
-redis.register_function('%[1]s_write', function(_, args) calls = calls + 1 return {calls, redis.pcall(unpack(args))} end)
+redis.register_function('%[1]s_write', function(_, args)
+  if #args == 5 then calls = calls + 1 end
+  return {calls, redis.pcall(unpack(args))}
+end)
 redis.register_function{function_name = '%[1]s_read', flags = {'no-writes'}, description = 'reads',
   callback = function(_, args) return redis.pcall(unpack(args)) end}`
 	return fmt.Sprintf(source, name)

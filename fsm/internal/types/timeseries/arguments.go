@@ -21,8 +21,11 @@ type option struct {
 // An optionSet remembers which options of a list a command has, by their positions.
 type optionSet uint16
 
-// take finds a word in a list of options, and adds it to the set.
+// take finds a word in a list of options, and adds it to the set. An empty word is what programs send for an option that they leave out.
 func (set *optionSet) take(known []option, word []byte) (o option, problem string) {
+	if len(word) == 0 {
+		return o, ""
+	}
 	at := slices.IndexFunc(known, func(o option) bool { return command.IsWord(word, o.name) })
 	switch {
 	case at < 0:
@@ -83,6 +86,9 @@ func splitSeriesArgs(ctx *call.Context, start int, own string) (a seriesArgs, pr
 	}
 
 	a = seriesArgs{head: args[:at], labels: args[at+1:], hasLabels: true}
+	if last := len(a.labels) - 1; last%2 == 0 && len(a.labels[last]) == 0 { // an option that is left out
+		a.labels = a.labels[:last]
+	}
 	const longestTail = 8
 	for end := max(0, len(a.labels)-longestTail) &^ 1; end < len(a.labels); end += 2 {
 		if isTail(a.labels[end:], known, seen) {
@@ -93,7 +99,21 @@ func splitSeriesArgs(ctx *call.Context, start int, own string) (a seriesArgs, pr
 	if len(a.labels)%2 != 0 {
 		return a, errLabels
 	}
-	return a, ""
+	return a, a.checkLabelNames()
+}
+
+// checkLabelNames returns an error for a label that may be a misplaced option, which Redis would obey. Either guess could lose samples or
+// settings. The label is unambiguous if the option also comes before LABELS.
+func (a *seriesArgs) checkLabelNames() (problem string) {
+	for i := 0; i < len(a.labels); i += 2 {
+		switch name := string(a.labels[i]); name {
+		case "RETENTION", "CHUNK_SIZE", "ENCODING":
+			if !a.has(name) {
+				return errMisplacedOption(name)
+			}
+		}
+	}
+	return ""
 }
 
 // isTail reports whether the last arguments of a command are options, although they follow LABELS. redis-py, go-redis and NRedisStack put

@@ -49,6 +49,25 @@ func TestOptionsAfterLabels(t *testing.T) {
 		t.Errorf("got %s", info)
 	}
 	want(l, "TS.CREATE t DUPLICATE_POLICY min LABELS DUPLICATE_POLICY max; TS.QUERYINDEX DUPLICATE_POLICY=max", `~1 "t"`)
+	want(l, "TS.CREATE u RETENTION 0 LABELS RETENTION 5; TS.QUERYINDEX RETENTION=5", `~1 "u"`)
+}
+
+func TestEmptyOptions(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLatestLog(t)
+	for _, words := range [][]string{
+		{"TS.CREATE", "s", "", "DUPLICATE_POLICY", "sum", ""},
+		{"TS.ALTER", "s", "", "LABELS", "a", "b", ""},
+		{"TS.ADD", "s", "1", "2", ""},
+		{"TS.INCRBY", "s", "1", "", "TIMESTAMP", "1"},
+		{"TS.RANGE", "s", "-", "+", "", "COUNT", "1"},
+		{"TS.MGET", "", "FILTER", "a=b"},
+	} {
+		if answer := l.Ask(words...); strings.HasPrefix(answer, "-") {
+			t.Errorf("%q: %s", words, answer)
+		}
+	}
+	want(l, "TS.MGET WITHLABELS FILTER a=b", `*1 *3 "s" *1 *2 "a" "b" *2 :1 +3`)
 }
 
 func TestNoArgumentIsIgnored(t *testing.T) {
@@ -59,6 +78,9 @@ func TestNoArgumentIsIgnored(t *testing.T) {
 		"TS.CREATE t RETENSION 5":                  `unknown argument "RETENSION"`,
 		"TS.CREATE t RETENTION 5 RETENTION 6":      "RETENTION is given more than once",
 		"TS.CREATE t LABELS a b c":                 "Couldn't parse LABELS",
+		"TS.CREATE t LABELS a b RETENTION 5":       "RETENTION must come before LABELS",
+		"TS.ADD t 1 1 LABELS CHUNK_SIZE 48 a b":    "CHUNK_SIZE must come before LABELS",
+		"TS.ALTER s LABELS ENCODING COMPRESSED":    "ENCODING must come before LABELS",
 		"TS.ADD s 2 2 3 3":                         "unknown argument",
 		"TS.INCRBY s 1 5":                          "unknown argument",
 		"TS.ALTER s ENCODING UNCOMPRESSED":         "cannot be changed",

@@ -103,6 +103,8 @@ func errUnknownOption(word []byte) string {
 	return "ERR TSDB: unknown argument " + strconv.QuoteToASCII(string(word[:min(len(word), maxQuoted)]))
 }
 
+func errMisplacedOption(name string) string { return "ERR TSDB: " + name + " must come before LABELS" }
+
 func errRepeatedOption(name string) string { return "ERR TSDB: " + name + " is given more than once" }
 
 // refuse answers with an error.
