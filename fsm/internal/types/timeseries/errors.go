@@ -93,8 +93,8 @@ const (
 	errManyEmpty  = "ERR TSDB: the result has more than 10000000 empty buckets. Use a shorter range, longer buckets or COUNT"
 	errPartial    = "ERR TSDB: a group has sent a result that this node cannot read"
 	errMergeWork  = "ERR TSDB: merging the results of the groups needs more work than max-command-work allows"
-	errRemoved    = "ERR TSDB: the retention has removed samples of that time, so a compaction rule could not update its bucket. " +
-		"Delete the rule first"
+	errRemoved    = "ERR TSDB: the series no longer has all samples of that time, so a compaction rule could not update its result. " +
+		"Correct the destination instead"
 	errFixedEncoding = "ERR TSDB: the ENCODING of an existing series cannot be changed"
 )
 

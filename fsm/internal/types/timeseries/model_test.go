@@ -142,7 +142,7 @@ func (d *driver) add(time int) (line string) {
 func (d *driver) accepts(line string) bool {
 	answer := d.Ask(strings.Fields(line)...)
 	isExcused := strings.Contains(answer, "older than retention") || strings.Contains(answer, "beyond the series retention") ||
-		(d.rewound && strings.Contains(answer, "the retention has removed"))
+		(d.rewound && strings.Contains(answer, incomplete))
 	if answer[0] == '-' && !isExcused {
 		d.T.Fatalf("%s: %s", line, answer)
 	}

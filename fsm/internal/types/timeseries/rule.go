@@ -180,6 +180,40 @@ func (r *rule) beginHistory(s *series, stored aggregate.Source) {
 	}
 }
 
+// keepResults moves the horizon of a new history past the results in the destination whose samples the source does not have. An earlier
+// rule, an earlier source or a client has written those, and one late sample would replace a whole result. begin is the time of the
+// source's first sample, or of the one that it is about to get.
+func (r *rule) keepResults(stored, results aggregate.Source, begin int64) {
+	b := r.buckets.At(begin)
+	last, ok := first(results, 0, b.Start, true)
+	if ok && last.Time == b.Start && r.explains(stored, b, last.Value) {
+		last, ok = first(results, 0, b.Start-1, true)
+	}
+	if end := r.buckets.At(last.Time).End(); ok && end > r.horizon {
+		r.removed = r.replay(stored, r.buckets.At(end), -1)
+		r.horizon = end
+	}
+}
+
+// explains reports whether the stored samples give a bucket its result, apart from rounding, or whether the bucket is not closed.
+func (r *rule) explains(stored aggregate.Source, b aggregate.Bucket, result float64) bool {
+	const tolerance = 1e-9
+	if _, isClosed := first(stored, b.End(), math.MaxInt64, false); !isClosed {
+		return true
+	}
+	own, ok := r.closedResult(stored, b)
+	return ok && (own.Value == result || math.Abs(own.Value-result) <= tolerance*math.Abs(result))
+}
+
+// closedResult aggregates a closed bucket again. ok is false if there is nothing to aggregate.
+func (r *rule) closedResult(stored aggregate.Source, b aggregate.Bucket) (_ chunk.Sample, ok bool) {
+	p := r.replay(stored, b, b.Last)
+	if s, ok := r.successor(stored, b.Last); ok {
+		p.Follow(s)
+	}
+	return p.result()
+}
+
 // first returns the first sample that a source yields for a range.
 func first(source aggregate.Source, from, to int64, reverse bool) (_ chunk.Sample, ok bool) {
 	for s := range source(from, to, reverse) {

@@ -369,8 +369,8 @@ func TestRemovedSamplesCannotChange(t *testing.T) {
 	l := machinetest.NewLatestLog(t)
 	do(l, "TS.CREATE s RETENTION 2 CHUNK_SIZE 48 ENCODING UNCOMPRESSED; TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10")
 	do(l, "TS.MADD s 1 1 s 2 1 s 3 1 s 11 1 s 12 1 s 13 1 s 21 1 s 22 1 s 23 1 s 24 1; TS.ALTER s RETENTION 0")
-	l.Says("the retention has removed", "TS.ADD s 4 1")
-	l.Says("the retention has removed", "TS.DEL s 0 12")
+	l.Says(incomplete, "TS.ADD s 4 1")
+	l.Says(incomplete, "TS.DEL s 0 12")
 	want(l, "TS.ADD s 14 1; TS.RANGE d - +", "*2 *2 :0 +3 *2 :10 +4")
 	want(l, "TS.DELETERULE s d; TS.ADD s 4 1", ":4")
 }

@@ -26,7 +26,7 @@ func (e *edit) addSample(d *draft, s chunk.Sample, p policy, record func()) (tim
 	if isLegacy(e.ctx) {
 		return e.addLegacySample(d, s, p, record)
 	}
-	e.prepareRules(d)
+	e.prepareRules(d, s.Time)
 	if !e.mayChange(d, s.Time) {
 		return 0, errRemoved
 	}
@@ -62,17 +62,26 @@ func (e *edit) addSample(d *draft, s chunk.Sample, p policy, record func()) (tim
 	return s.Time, ""
 }
 
-// prepareRules must be called before the samples of a draft change. It gives each rule a history.
-func (e *edit) prepareRules(d *draft) {
+// prepareRules must be called before the samples of a draft change at a time. It gives each rule a history.
+func (e *edit) prepareRules(d *draft, time int64) {
 	e.checkRules(d)
+	if d.samples.Len() > 0 {
+		time = d.samples.First().Time
+	}
 	began := false
 	for i := range d.rules {
-		if r := &d.rules[i]; !r.hasHistory {
-			r.beginHistory(&d.series, d.stored(e.ctx))
-			began = true
+		r := &d.rules[i]
+		if r.hasHistory {
+			continue
 		}
+		r.beginHistory(&d.series, d.stored(e.ctx))
+		if dest := e.destOf(r); dest != nil {
+			r.keepResults(d.stored(e.ctx), dest.stored(e.ctx), time)
+		}
+		began = true
 	}
 	if began {
+		e.wholeForMoves = true // their target does not look at the destinations
 		e.ctx.Spend(workLabel*int64(len(d.labels)) + int64(len(d.rules)))
 		d.derive()
 	}
@@ -149,11 +158,7 @@ func (e *edit) reopen(d *draft, r *rule) {
 
 // rewriteBucket aggregates a closed bucket again.
 func (e *edit) rewriteBucket(r *rule, b aggregate.Bucket, stored aggregate.Source) {
-	p := r.replay(stored, b, b.Last)
-	if s, ok := r.successor(stored, b.Last); ok {
-		p.Follow(s)
-	}
-	if result, ok := p.result(); ok {
+	if result, ok := r.closedResult(stored, b); ok {
 		e.writeDest(r, result, false)
 	} else {
 		e.deleteFromDest(r, b.Start, b.Start)
@@ -214,8 +219,8 @@ func (e *edit) deleteSamples(d *draft, from, to int64) (deleted int, problem str
 			return 0, errDeleteTooOld
 		}
 	}
-	if !isLegacy(e.ctx) {
-		e.prepareRules(d)
+	if !isLegacy(e.ctx) && d.samples.Len() > 0 {
+		e.prepareRules(d, from)
 		if !e.mayChange(d, from) {
 			return 0, errRemoved
 		}

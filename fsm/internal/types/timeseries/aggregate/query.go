@@ -27,7 +27,8 @@ type Query struct {
 	Offset  int64 // what is added to the start of a bucket to get its timestamp
 	Empty   bool  // the result includes the empty buckets between the others
 
-	// Legacy selects the results of feature level 12: those of NewLegacy, and in reverse, First and Last change places.
+	// Legacy selects the results of feature level 12: those of NewLegacy. In reverse, First and Last change places. TWA interpolates towards
+	// samples that the filters exclude.
 	Legacy bool
 }
 
@@ -298,8 +299,8 @@ func (w *walk) fill(time int64, stop Bucket, around *[2]chunk.Sample) bool {
 
 // lineAcross returns the samples between which TWA interpolates a series of empty buckets that begins with b.
 func (w *walk) lineAcross(b Bucket, around *[2]chunk.Sample) (line [2]chunk.Sample, ok bool) {
-	isFiltered := w.ByValue || w.Times != nil
-	if around != nil && !isFiltered && !math.IsNaN(around[0].Value) && !math.IsNaN(around[1].Value) {
+	usesUnselected := w.Legacy && (w.ByValue || w.Times != nil)
+	if around != nil && !usesUnselected && !math.IsNaN(around[0].Value) && !math.IsNaN(around[1].Value) {
 		return *around, true
 	}
 	start, _ := w.clip(b)
@@ -331,17 +332,21 @@ func (w *walk) estimate() float64 {
 	return math.NaN()
 }
 
-// neighbors returns the n nearest samples that are older, or else newer, than a time, and are not NaN. It ignores the query's range and
-// filters. Only TWA needs neighbors, so it returns none for the other aggregators.
+// neighbors returns the n nearest samples that are older, or else newer, than a time, and are not NaN. It ignores the query's range, but
+// not its filters. Only TWA needs neighbors, so it returns none for the other aggregators.
 func (w *walk) neighbors(time int64, older bool, n int) (found []chunk.Sample) {
 	if w.Kind != TWA || (!older && time == math.MaxInt64) {
 		return nil
 	}
-	from, to := time+1, int64(math.MaxInt64)
-	if older {
-		from, to = 0, time-1
+	var side Query
+	if !w.Legacy {
+		side = *w.Query
 	}
-	for s := range w.source(from, to, older) {
+	side.From, side.To, side.Reverse = time+1, math.MaxInt64, older
+	if older {
+		side.From, side.To = 0, time-1
+	}
+	for s := range side.selected(w.source, nil) {
 		if !math.IsNaN(s.Value) {
 			found = append(found, s)
 		}
