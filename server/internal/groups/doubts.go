@@ -9,7 +9,7 @@ import (
 
 // Doubts reports whether this node cannot vouch for a user's rights, because the cluster may have taken them away without its knowledge.
 // That is the case from its start until it has caught up, and while it has lost contact with group 0. Such a user gets no data that the
-// cluster has not confirmed, but may still inspect and repair the node. u may be nil.
+// cluster has not confirmed, and no secrets, but may still inspect and stop the node. u may be nil.
 //
 // The users that the node's own configuration defines are never in doubt. Otherwise no client with a password could read at the level
 // stale while the cluster has no leader.

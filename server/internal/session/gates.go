@@ -271,9 +271,10 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 	}
 	c := s.node.Cluster()
 	outlasts := s.mayOutlastStart(e, args)
+	isDoubted := administers(e) && s.host.groups.Doubts(s.client.Rights.Rules)
 	switch {
 	case ready: // the node became ready after authGate ran
-	case e.Spec.Is(command.Loading) && !e.Writes() && !outlasts:
+	case e.Spec.Is(command.Loading) && !e.Writes() && !outlasts && !isDoubted:
 		return ""
 	case c == nil && e.Spec.Group == "connection": // liveness probes compare the whole reply to PING
 		return errs.Loading

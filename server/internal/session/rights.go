@@ -73,17 +73,23 @@ func (s *session) authorizeQueued(q *queued) {
 	}
 }
 
-// doubtGate refuses the commands about the node or the connection that give access to data, while the user's rights are in doubt. Commands
-// on data need no gate, because they then ask the cluster (router.Client.ReadLevel).
+// doubtGate refuses the commands about the node or the connection that give access to data or secrets, while the user's rights are in
+// doubt. Commands on data need no gate, because they then ask the cluster (router.Client.ReadLevel).
 func doubtGate(s *session, e *commands.Info, _ [][]byte) string {
 	if e.Route != commands.OnSession {
 		return ""
 	}
 	givesData := s.host.rules[e.Index].hooks.StartsMessages || e.Spec.Is(command.ReadOnly)
-	if givesData && s.host.groups.Doubts(s.client.Rights.Rules) {
+	if (givesData || administers(e)) && s.host.groups.Doubts(s.client.Rights.Rules) {
 		return errs.NoLeader
 	}
 	return ""
+}
+
+// administers reports whether a command can show or change what protects the data: CONFIG GET has passwords, and the slow log has values.
+// The commands that must work even on a stuck node, such as SHUTDOWN, do neither.
+func administers(e *commands.Info) bool {
+	return e.Spec.Is(command.Admin) && !e.Spec.Is(command.AllowBusy)
 }
 
 // denied adds a denial to ACL LOG. An empty d.Context defaults to "multi" inside a transaction, and to "toplevel" otherwise.

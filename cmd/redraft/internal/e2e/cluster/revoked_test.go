@@ -35,6 +35,10 @@ func testRevokedRightsSurviveRestart(t *harness.T) {
 		{"early", "one", "PING", "WRONGPASS"},
 		{"late", "two", "GET card", "CLUSTERDOWN"},
 		{"late", "two", "EVAL_RO return(redis.call('GET','card')) 0", "CLUSTERDOWN"},
+		{"late", "two", "CONFIG GET requirepass", "CLUSTERDOWN"},
+		{"late", "two", "ACL LIST", "CLUSTERDOWN"},
+		{"late", "two", "SLOWLOG GET", "CLUSTERDOWN"},
+		{"default", "any", "CONFIG GET read-consistency", "stale"},
 		{"operator", "three", "INFO raft", "raft_joined:0"},
 		{"default", "any", "GET card", "4111"},
 	} {
