@@ -10,15 +10,15 @@ import (
 func (l *Link) accept() {
 	pause := time.Duration(0)
 	for {
-		conn, err := l.listener.Accept()
+		socket, err := l.listener.Accept()
 		if err == nil {
 			pause = 0
-			if tcp, ok := conn.(*net.TCPConn); ok {
+			if tcp, ok := socket.(*net.TCPConn); ok {
 				_ = tcp.SetKeepAliveConfig(tcpKeepAlive())
 			}
-			conn = l.tlsServer(l.options.WrapConn(conn))
+			conn := l.tlsServer(l.options.WrapConn(socket))
 			h := l.handshakes.add(conn)
-			if !l.start(func() { l.handshake(h) }) {
+			if !l.start(func() { l.handshake(h, socket) }) {
 				_ = conn.Close()
 			}
 			continue
@@ -37,8 +37,8 @@ func (l *Link) accept() {
 }
 
 // handshake authenticates the peer of an incoming connection. It then passes a stream to Raft, or serves calls or a session
-// until the connection ends.
-func (l *Link) handshake(h *handshake) {
+// until the connection ends. socket is the connection below h.conn.
+func (l *Link) handshake(h *handshake, socket net.Conn) {
 	conn := h.conn
 	if !l.track(conn) {
 		_ = conn.Close()
@@ -48,7 +48,7 @@ func (l *Link) handshake(h *handshake) {
 	var from peer
 	err := tlsHandshake(conn)
 	if err == nil {
-		from, err = l.serverHandshake(conn)
+		from, err = l.serverHandshake(conn, socket)
 	}
 	if !l.handshakes.finish(h, err == nil) {
 		err = &refusalError{reason: errTooManyHandshakes}

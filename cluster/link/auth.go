@@ -49,16 +49,16 @@ type peer struct {
 }
 
 // serverHandshake authenticates the dialer of conn. If it refuses the dialer, it sends the reason, unless the dialer should not learn it.
-// The caller closes conn on an error.
-func (l *Link) serverHandshake(conn net.Conn) (peer, error) {
-	dialer, err := l.authenticateDialer(conn)
+// socket is the connection below conn. The caller closes conn on an error.
+func (l *Link) serverHandshake(conn, socket net.Conn) (peer, error) {
+	dialer, err := l.authenticateDialer(conn, socket)
 	if code, tell := codeOf(err); tell {
 		sendRefusal(conn, code)
 	}
 	return dialer, err
 }
 
-func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
+func (l *Link) authenticateDialer(conn, socket net.Conn) (peer, error) {
 	theirs, msg1, err := readHello(conn)
 	if err != nil {
 		return peer{}, err
@@ -94,6 +94,9 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 	secret, proved := l.provedSecret(theirProof[:], msg1, slices.Concat(msg2, theirAddr))
 	if !proved {
 		return peer{}, &refusalError{reason: ErrSecret}
+	}
+	if err := l.checkOwner(conn, socket, socket.LocalAddr()); err != nil {
+		return peer{}, err
 	}
 	dialer := peer{ID: theirs.node, Addr: theirAddr.text(), purpose: theirs.purpose}
 	if theirs.purpose == purposeRaft {

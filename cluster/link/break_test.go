@@ -320,7 +320,7 @@ func TestPeerReadsNothing(t *testing.T) {
 		server := startLink(t, "server")
 		release := make(chan struct{})
 		addr := impostor(t, func(conn net.Conn) {
-			_, _ = server.serverHandshake(conn)
+			_, _ = server.serverHandshake(conn, conn)
 			<-release
 		})
 		client := startLink(t, "client", func(o *Options) { o.timeouts = limits })

@@ -58,14 +58,14 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(l.ctx, func() { cancel(errClosed) })()
-	conn, err := l.options.Dial(ctx, addr)
+	socket, err := l.options.Dial(ctx, addr)
 	if err != nil {
 		if l.ctx.Err() != nil {
 			err = errClosed
 		}
 		return nil, Peer{}, err
 	}
-	conn = l.tlsClient(l.options.WrapConn(conn))
+	conn := l.tlsClient(l.options.WrapConn(socket))
 	deadline := time.Now().Add(l.options.timeouts.handshake)
 	if d, ok := ctx.Deadline(); ok && d.Before(deadline) {
 		deadline = d
@@ -76,6 +76,9 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 	err = tlsHandshake(conn)
 	if err == nil {
 		remote, err = l.clientHandshake(conn, secret, expectedID, purpose, group)
+		if err == nil {
+			err = l.checkOwner(conn, socket, socket.RemoteAddr())
+		}
 		if err != nil {
 			err = fmt.Errorf("authentication: %w", err)
 		}

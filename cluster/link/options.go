@@ -30,8 +30,8 @@ type Options struct {
 	// ClusterID returns the id of the cluster that this node belongs to, at most 64 bytes, or "" if the node has not joined
 	// one yet. It is called for each new connection. nil means "".
 	ClusterID func() string
-	// Secret is the cluster secret, with which nodes authenticate each other. An empty secret authenticates nobody: everyone
-	// knows it.
+	// Secret is the cluster secret, with which nodes authenticate each other. Everyone knows an empty secret, so without TLS
+	// the Link then accepts only processes of its own user on loopback addresses; see checkOwner.
 	Secret []byte
 	// FallbackSecret, if not empty, is accepted as well as Secret. If a peer rejects Secret, the Link dials again with FallbackSecret.
 	FallbackSecret []byte
