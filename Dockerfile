@@ -7,10 +7,14 @@
 # front of the target. It has to work without bin/ as well: a source that matches nothing is no
 # error as long as another one does.
 
+# The image has no shell, so its directories are copies of this one.
+FROM scratch AS empty
+WORKDIR /empty
+
 FROM scratch AS runtime
 COPY LICENSE bin/redraft* /
-# Copying a file is the one way to make a directory of nobody's without a shell.
-COPY --chown=65534:65534 LICENSE /data/
+COPY --from=empty --chown=65534:65534 /empty /data
+COPY --from=empty --chown=65534:65534 /empty /secret
 USER 65534:65534
 WORKDIR /data
 VOLUME /data

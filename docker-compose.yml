@@ -8,8 +8,8 @@
 # The nodes find each other by the name "redraft", which has the addresses of all containers. The first three are services of their
 # own only so that each keeps its port and its volume through `docker-compose down`.
 #
-# The defaults are for trying things out: no password, a known secret, and ports on the loopback address alone. For anything else,
-# set REDRAFT_PASSWORD and REDRAFT_CLUSTER_SECRET before the first start.
+# The defaults are for trying things out: no password, and ports on the loopback address alone. For anything else, set REDRAFT_PASSWORD
+# before the first start. Unless you set REDRAFT_CLUSTER_SECRET, the nodes generate their secret, and keep it in the volume "secret".
 
 version: "2.4"
 
@@ -27,7 +27,8 @@ x-node: &node
     - --http-console=yes
   environment:
     REDRAFT_REQUIREPASS: ${REDRAFT_PASSWORD:-}
-    REDRAFT_CLUSTER_SECRET: ${REDRAFT_CLUSTER_SECRET:-change-me}
+    REDRAFT_CLUSTER_SECRET: ${REDRAFT_CLUSTER_SECRET:-}
+    REDRAFT_GENERATED_SECRET_FILE: /secret/cluster-secret
   networks:
     default:
       aliases: [redraft]
@@ -48,22 +49,24 @@ services:
     <<: *node
     entrypoint: [/redraft, --dir=/data, "--http-console-url=http://127.0.0.1:${REDRAFT_HTTP_PORT1:-8001}/"]
     ports: ["127.0.0.1:${REDRAFT_PORT1:-7001}:6379", "127.0.0.1:${REDRAFT_HTTP_PORT1:-8001}:8080"]
-    volumes: ["node1:/data"]
+    volumes: ["node1:/data", "secret:/secret"]
   node2:
     <<: *node
     entrypoint: [/redraft, --dir=/data, "--http-console-url=http://127.0.0.1:${REDRAFT_HTTP_PORT2:-8002}/"]
     ports: ["127.0.0.1:${REDRAFT_PORT2:-7002}:6379", "127.0.0.1:${REDRAFT_HTTP_PORT2:-8002}:8080"]
-    volumes: ["node2:/data"]
+    volumes: ["node2:/data", "secret:/secret"]
   node3:
     <<: *node
     entrypoint: [/redraft, --dir=/data, "--http-console-url=http://127.0.0.1:${REDRAFT_HTTP_PORT3:-8003}/"]
     ports: ["127.0.0.1:${REDRAFT_PORT3:-7003}:6379", "127.0.0.1:${REDRAFT_HTTP_PORT3:-8003}:8080"]
-    volumes: ["node3:/data"]
+    volumes: ["node3:/data", "secret:/secret"]
   extra:
     <<: *node
     scale: 0
+    volumes: ["secret:/secret"]
 
 volumes:
+  secret:
   node1:
   node2:
   node3:

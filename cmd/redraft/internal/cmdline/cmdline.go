@@ -107,10 +107,7 @@ func Parse(args []string, getenv func(string) string) (*Line, error) {
 	if err := cmp.Or(l.Directives.Err(), contradiction); err != nil {
 		return l, err
 	}
-	if err := l.readMaintenance(getenv); err != nil {
-		return nil, err
-	}
-	if err := l.readPassword(getenv); err != nil {
+	if err := cmp.Or(l.readMaintenance(getenv), l.readPassword(getenv), l.readSecret(getenv)); err != nil {
 		return nil, err
 	}
 	l.readEnvironment(getenv)

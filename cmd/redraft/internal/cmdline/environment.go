@@ -43,12 +43,25 @@ func (l *Line) readPassword(getenv func(string) string) error {
 	return l.Node.Config.Set("requirepass", password)
 }
 
-// readEnvironment reads the settings for tests, and the cluster secret unless a parameter sets it. The node reads the AWS
-// variables itself.
-func (l *Line) readEnvironment(getenv func(string) string) {
-	if c := l.Node.Config; c.Get("cluster-secret") == "" && c.Get("cluster-secret-file") == "" {
-		c.Adjust("cluster-secret", getenv(config.SecretVariable))
+// readSecret applies config.SecretVariable or else GeneratedSecretVariable, unless a parameter sets the cluster secret.
+func (l *Line) readSecret(getenv func(string) string) error {
+	c := l.Node.Config
+	secret, path := getenv(config.SecretVariable), getenv(GeneratedSecretVariable)
+	switch {
+	case c.Get("cluster-secret") != "" || c.Get("cluster-secret-file") != "":
+	case secret != "":
+		c.Adjust("cluster-secret", secret)
+	case path != "":
+		c.Adjust("cluster-secret-file", path)
+		if err := generateSecret(path); err != nil {
+			return fmt.Errorf("%s: %w", GeneratedSecretVariable, err)
+		}
 	}
+	return nil
+}
+
+// readEnvironment reads the settings for tests. The node reads the AWS variables itself.
+func (l *Line) readEnvironment(getenv func(string) string) {
 	l.Node.Process.Getenv = getenv
 	l.Node.Testing.WallClock = wallClock(getenv(ClockVariable), time.Now)
 	if d, err := time.ParseDuration(getenv(FirstWaitVariable)); err == nil {

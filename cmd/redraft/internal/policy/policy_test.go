@@ -157,7 +157,7 @@ func programImports() map[string][]string {
 		"cmd/redraft/top":      {"cmd/redraft/observe"},
 		"cmd/redraft/transfer": {"cmd/redraft/internal/dial", "cmd/redraft/internal/rdbkeys", "fsm", "fsm/command", "fsm/glob", "server/resp",
 			"server/resp/client", "snapshot/meter"},
-		"cmd/redraft/metrics": {"cluster", "fsm", "server"},
+		"cmd/redraft/metrics": {"cmd/redraft/internal/overview", "cluster", "fsm", "server"},
 		"cmd/redraft/daemon":  nil,
 		"cmd/redraft/backup": {"cmd/redraft/internal/flushes",
 			"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm", "fsm/*",
@@ -345,7 +345,7 @@ func nodeImports() map[string][]string {
 		"cmd/redraft/internal/status":   {"cmd/redraft/internal/overview", "server/resp/client", "snapshot/meter"},
 
 		"cmd/redraft/internal/rdbkeys": {"fsm", "fsm/command", "fsm/keyspace", "fsm/lua", "fsm/ownership", "fsm/slots", "snapshot"},
-		"cmd/redraft/internal/cmdline": {"cmd/redraft/internal/cli", "cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node",
+		"cmd/redraft/internal/cmdline": {"cluster/fileutil", "cmd/redraft/internal/cli", "cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node",
 			"server/resp"},
 	}
 }

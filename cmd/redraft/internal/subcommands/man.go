@@ -40,6 +40,7 @@ func EnvironmentHelp() cli.Section {
 	return cli.Section{Title: "Environment", Items: []cli.Item{
 		{Term: remote.PasswordVariable, Text: "the password that subcommands log in with, unless one is given on the command line"},
 		{Term: config.SecretVariable, Text: "the node's cluster secret, unless a parameter sets it"},
+		{Term: cmdline.GeneratedSecretVariable, Text: "a file that nodes share, in which they generate a cluster secret if none is given"},
 		{Term: config.PasswordVariable, Text: "the node's requirepass, unless the configuration file or a flag sets it"},
 		{Term: sourcePasswordVariable, Text: "the password of the other server, for import and compare"},
 		{Term: targetPasswordVariable, Text: "the password of the redraft cluster, for import and compare"},

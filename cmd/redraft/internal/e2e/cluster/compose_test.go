@@ -77,7 +77,7 @@ func newComposition(t *harness.T) *composition {
 	c := &composition{t: t, project: "redrafttest" + strconv.Itoa(os.Getpid())}
 	image := c.project + ":test"
 	c.env = append(os.Environ(), "COMPOSE_PROJECT_NAME="+c.project, "COMPOSE_HTTP_TIMEOUT=300", "REDRAFT_IMAGE="+image,
-		"REDRAFT_CLUSTER_SECRET=of the test", "REDRAFT_PASSWORD=", "REDRAFT_REPLACE_TIMEOUT=10000")
+		"REDRAFT_CLUSTER_SECRET=", "REDRAFT_PASSWORD=", "REDRAFT_REPLACE_TIMEOUT=10000")
 	for i, port := range t.FreePorts(3) {
 		httpPort := t.FreePort()
 		c.env = append(c.env, fmt.Sprintf("REDRAFT_PORT%d=%d", i+1, port), fmt.Sprintf("REDRAFT_HTTP_PORT%d=%s", i+1, httpPort))

@@ -25,12 +25,15 @@ func pageSteps(t *harness.T, page string, prefixes ...string) []pageStep {
 	t.Helper()
 	var all, chosen []pageStep
 	heading := ""
+	exports := "" // each step has a shell of its own, but the reader keeps one
+	export := regexp.MustCompile(`(?m)^export .*\n`)
 	parts := regexp.MustCompile("(?ms)^##+ ([^\n]*)$|^```(sh|text)\n(.*?)^```$")
 	for _, m := range parts.FindAllStringSubmatch(t.ReadRepository(page), -1) {
 		switch m[2] {
 		case "sh":
 			where, _, _ := strings.Cut(m[3], "\n")
-			all = append(all, pageStep{page: page, heading: heading, where: where, script: m[3]})
+			all = append(all, pageStep{page: page, heading: heading, where: where, script: exports + m[3]})
+			exports += export.FindString(m[3])
 		case "text":
 			all[len(all)-1].output = strings.FieldsFunc(m[3], func(r rune) bool { return r == '\n' || r == '…' })
 		default:
