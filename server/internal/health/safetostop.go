@@ -18,7 +18,8 @@ import (
 const stopCheckTimeout = 1500 * time.Millisecond
 
 // CheckSafeToStop returns nil if this node can be stopped now without any group losing its majority. Otherwise the error says why not, in a
-// sentence for an operator. Anything that cannot be determined counts as unsafe, and so does an expired certificate.
+// sentence for an operator. Anything that cannot be determined counts as unsafe. So do an expired certificate, and too few followers
+// for min-replicas-to-write.
 //
 // It relies only on answers that the other nodes give after it was called. It takes at most three seconds: the rest of a check that is
 // already running, plus a check of its own. It does not lock the machine.
@@ -50,7 +51,10 @@ func (ch *Checker) checkSafeToStop() error {
 				return nil
 			}
 		}
-		return poller.CheckWithout(ctx, g.Number, ids, ch.Node.ID)
+		if err := poller.CheckWithout(ctx, g.Number, ids, ch.Node.ID); err != nil {
+			return err
+		}
+		return ch.checkReplicas(ctx, g)
 	})
 }
 

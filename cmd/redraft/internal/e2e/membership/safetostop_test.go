@@ -45,6 +45,21 @@ func testSafeToStopWithFewVoters(t *harness.T) {
 	t.ExpectRun(1, "ping --safe-to-stop --wait -1s", "must not be negative")
 }
 
+// TestSafeToStopWithMinReplicas: a node is needed if writes would be rejected without it, even if it has no vote.
+func TestSafeToStopWithMinReplicas(t *testing.T) { harness.Simulated(t, testSafeToStopWithMinReplicas) }
+
+func testSafeToStopWithMinReplicas(t *harness.T) {
+	nodes := t.StartCluster(3)
+	nodes[0].Must("CONFIG", "SET", "min-replicas-to-write", "2")
+	for _, p := range nodes {
+		t.ExpectRun(1, "ping --safe-to-stop --port "+p.Port(), "1 of the 2 followers that min-replicas-to-write requires")
+	}
+	replica := t.NewNode("replica", "--join", nodes[0].Addr, "--replica", "yes").Start().Ready()
+	nodes[1].AwaitSafeToStop()
+	nodes[1].Stop()
+	t.ExpectRun(1, "ping --safe-to-stop --wait 3s --port "+replica.Port(), "min-replicas-to-write")
+}
+
 // TestReplaceOneAfterTheOther replaces two nodes of a sharded cluster, and waits only for the signal in between.
 func TestReplaceOneAfterTheOther(t *testing.T) { harness.Simulated(t, testReplaceOneAfterTheOther) }
 
