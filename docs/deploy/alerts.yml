@@ -77,6 +77,14 @@ groups:
           summary: "Cluster {{ $labels.job }} would not survive the loss of zone {{ $labels.zone }}."
           description: Start the nodes that are down. If all are up, redraft status says what to do.
 
+      - alert: RedraftMachineLossNotSurvivable
+        expr: max by (job, machine) (redraft_machine_loss_survivable) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.job }} would not survive the loss of machine {{ $labels.machine }}."
+          description: Several voters share that machine. redraft status says what to do.
+
       - alert: RedraftCertificateExpiring
         expr: redraft_tls_certificate_expiry_timestamp_seconds - time() > 0 < 30 * 86400
         for: 15m

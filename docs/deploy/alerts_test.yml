@@ -54,6 +54,18 @@ tests:
         exp_samples:
           - {labels: '{alertname="RedraftZoneLossNotSurvivable", job="redraft", zone="x"}', value: 1}
 
+  - name: A cluster depends on one of its machines, whichever node leads.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_machine_loss_survivable{job="redraft", instance="a", machine="x"}', values: 0x10 stale}
+      - {series: 'redraft_machine_loss_survivable{job="redraft", instance="b", machine="x"}', values: _x10 0x20}
+      - {series: 'redraft_machine_loss_survivable{job="redraft", instance="b", machine="y"}', values: 1x18 0x2}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftMachineLossNotSurvivable", job="redraft", machine="x"}', value: 1}
+
   - name: A node is down. Other jobs and short restarts do not count.
     interval: 1m
     input_series:

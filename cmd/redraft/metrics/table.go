@@ -17,6 +17,7 @@ func table(o *observed) []section {
 		{"Consensus, once the node has loaded its data", attached, raftMetrics()},
 		{"Followers, on the leader only", (*sample).leads, followerMetrics()},
 		{"Zones, on the leader only, if nodes have availability-zone", (*sample).leads, zoneMetrics()},
+		{"Machines, on the leader only", (*sample).leads, machineMetrics()},
 		{"Writes to the log", nil, writeMetrics(o)},
 		{"Commands", nil, commandMetrics()},
 		{"Clients", nil, clientMetrics()},

@@ -30,14 +30,16 @@ func perZone(name, help string, value func(l *layout, zone string) float64) metr
 
 // A layout says where the members and the voters are. Nodes are named by their IDs.
 type layout struct {
-	zones  map[string]string // by node
-	up     map[string]bool   // by node; it has an element for each member
-	sizes  map[string]int    // the number of members, by zone
-	voters [][]string        // of each group on which clients depend
+	zones    map[string]string // by node
+	machines map[string]string // by node
+	up       map[string]bool   // by node; it has an element for each member
+	sizes    map[string]int    // the number of members, by zone
+	voters   [][]string        // of each group on which clients depend
 }
 
 func (s *sample) layout() *layout {
-	l := &layout{zones: map[string]string{}, up: map[string]bool{s.raft.NodeID: true}, sizes: map[string]int{}}
+	l := &layout{zones: map[string]string{}, machines: map[string]string{}, up: map[string]bool{s.raft.NodeID: true},
+		sizes: map[string]int{}}
 	rootVoters := []string{s.raft.NodeID}
 	for _, p := range s.raft.Peers {
 		l.up[p.ID] = !p.Down
@@ -46,7 +48,11 @@ func (s *sample) layout() *layout {
 		}
 	}
 	for _, n := range s.machine.Nodes {
-		if _, isMember := l.up[n.ID]; isMember && n.Zone != "" {
+		_, isMember := l.up[n.ID]
+		if machine := machineLabel(n.Machine, n.Addr); isMember && machine != "" {
+			l.machines[n.ID] = machine
+		}
+		if isMember && n.Zone != "" {
 			zone := strings.ToValidUTF8(n.Zone, "?") // Prometheus rejects other labels
 			l.zones[n.ID] = zone
 			l.sizes[zone]++

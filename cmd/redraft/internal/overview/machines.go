@@ -8,18 +8,21 @@ import (
 	"strings"
 )
 
-// machine returns the name of the node's machine: its machine-name, or else the host that it announces. It returns "" for a loopback
+// MachineOf returns the name of a node's machine: its machine-name, or else the host that it announces. It returns "" for a loopback
 // address, because such a cluster is meant to run on one machine.
-func (n *Node) machine() string {
-	if n.Machine != "" {
-		return n.Machine
+func MachineOf(machineName, addr string) string {
+	if machineName != "" {
+		return machineName
 	}
-	host, _, _ := net.SplitHostPort(n.Addr)
+	host, _, _ := net.SplitHostPort(addr)
 	if host == "localhost" || net.ParseIP(host).IsLoopback() {
 		return ""
 	}
 	return host
 }
+
+// IsCriticalMachine reports whether a machine that has onMachine of a group's voters has several, and leaves no majority if it fails.
+func IsCriticalMachine(onMachine, voters int) bool { return onMachine > 1 && 2*onMachine >= voters }
 
 // criticalMachines returns the machines that have several voters of a needed group, and without which that group has no majority even if
 // all other nodes are up.
@@ -29,12 +32,12 @@ func (c *Cluster) criticalMachines() []string {
 		votersOn := map[string]int{}
 		for _, m := range g.Members {
 			if n := c.Node(m.ID); n != nil && m.Voter && g.isNeeded() {
-				votersOn[n.machine()]++
+				votersOn[MachineOf(n.Machine, n.Addr)]++
 			}
 		}
 		voters := count(g.Members, func(m Member) bool { return m.Voter })
 		for machine, lost := range votersOn {
-			if machine != "" && lost > 1 && voters-lost < g.majority() {
+			if machine != "" && IsCriticalMachine(lost, voters) {
 				critical[machine] = true
 			}
 		}

@@ -44,10 +44,12 @@ func testStatusOfOneGroup(t *harness.T) {
 	c := start(t, "aab", "--machine-name", "rack7")
 	first, second, third := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	awaitStatus(t, third, "2 warnings", "not survive the loss of machine rack7")
+	first.AwaitMetrics(harness.Metrics{`machine_loss_survivable{machine="rack7"}`: 0})
 	first.Must("CONFIG", "SET", "machine-name", "rack5")
 	second.Must("CONFIG", "SET", "machine-name", "rack6")
 	awaitStatus(t, third, "1 warning", "VERSION ZONE MACHINE", "b rack7", "a 2 of 2 no", "b 1 of 1 yes", "not survive the loss of zone a.")
 	first.AwaitMetrics(harness.Metrics{`zone_nodes{zone="a"}`: 2, `zone_loss_survivable{zone="a"}`: 0, `zone_loss_survivable{zone="b"}`: 1})
+	first.AwaitMetrics(harness.Metrics{`machine_loss_survivable{machine="rack7"}`: 1})
 	harness.ExpectConsolePage(t, "http://"+first.MonitoredAt()+"/", 200, `id="zones"`, "Cluster survives its loss")
 
 	second.Must("CONFIG", "SET", "availability-zone", "c")
