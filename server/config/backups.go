@@ -46,7 +46,7 @@ func checkFileName(value string) (string, error) {
 		return "", errors.New("dbfilename can't be a path, just a filename")
 	}
 	ownFiles := []string{"LOCK", "node.json", "group-", "dump.written", "restore.tmp", "restore.parts", "bucket.json",
-		"known-users", "password.seen"}
+		"known-users", "password.seen", "logins.seen"}
 	for _, reserved := range ownFiles {
 		if strings.HasPrefix(value, reserved) {
 			return "", errors.New("the data directory has a file of its own with such a name")

@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
@@ -61,6 +63,31 @@ func testStartAfterPasswordChange(t *harness.T) {
 	t.MustRun("cli", "-p", first.Port(), "-a", "NEW", "CONFIG", "SET", "requirepass", "")
 	p.Stop()
 	p.Start().Ready().Expect([]string{"k"}, []string{"v"})
+}
+
+// TestLoginRemovedFromConfiguration: editing the users in a node's configuration locks nobody out, so the node must not start until the
+// cluster has been told too.
+func TestLoginRemovedFromConfiguration(t *testing.T) {
+	harness.Simulated(t, testLoginRemovedFromConfiguration)
+}
+
+func testLoginRemovedFromConfiguration(t *harness.T) {
+	file := filepath.Join(t.TempDir(), "users.acl")
+	write := func(content string) {
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("user app on >old ~* +@all")
+	nodes := t.StartCluster(3, "--aclfile", file)
+	p := nodes[2]
+	p.Stop()
+	for _, edit := range []string{"user other on nopass", "user app on >new ~* +@all", "user app off >old ~* +@all"} {
+		write(edit)
+		p.RefusedWith(nil, `no longer lets the user "app" log in`)
+	}
+	nodes[0].Must("ACL", "LOAD")
+	p.Start().Ready()
 }
 
 // TestPasswordAddedToMember: an operator adds requirepass to a member of a cluster that has data and no password. That does not protect the
