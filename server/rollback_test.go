@@ -82,3 +82,17 @@ func TestRollbackAcrossGroups(t *testing.T) {
 		}
 	})
 }
+
+// A transaction keeps its copies until it ends, so their sum is limited. a is in group 2, and b in group 1.
+func TestCopiesOfTransactionAreLimited(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := startThreeGroups(t).client
+		c.expect("SETRANGE b 17000000 x", ":17000001")
+		const read = "EVAL_RO return(1) 2 a b"
+		if got := c.exec("INCR a", read, read, read); !strings.HasPrefix(got, "-EXECABORT") || !strings.Contains(got, "too large to copy") {
+			t.Fatalf("EXEC answers %s", got)
+		}
+		c.expect("EXISTS a", ":0")
+	})
+}

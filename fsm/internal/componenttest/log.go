@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/components/scripting"
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/internal/settings"
@@ -161,6 +162,7 @@ func (l *Log) run(line string) string {
 // use decodes an item, and records that the scenario has used its command.
 func (l *Log) use(item []byte) (*command.Spec, [][]byte) {
 	l.suite.t.Helper()
+	item, _ = headroom.UnwrapGrowth(item)
 	spec, args, _, err := l.Machine().ReadItem(item, nil)
 	if err != nil {
 		l.suite.t.Fatalf("%s: %v", describe(item), err)

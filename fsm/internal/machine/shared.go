@@ -142,6 +142,30 @@ func (s *sharedState) decode(r *wire.Reader, level uint64, parameters *settings.
 	return nil
 }
 
+// Rules are the parameters and the users of a state. Later changes of that state do not affect them.
+type Rules struct{ shared sharedState }
+
+// RulesOf returns the rules of a state. It takes constant time.
+func RulesOf(st *state.State) Rules {
+	return Rules{sharedState{settings: st.Settings, users: st.Users}}
+}
+
+// Lend makes the commands on st follow the rules. Nobody is told, so the caller must put the state's own rules back before the entry goes on.
+func (r *Rules) Lend(st *state.State) {
+	st.Settings = r.shared.settings
+	st.Users = r.shared.users
+}
+
+// Encode returns the rules in the format of the shared state at a feature level.
+func (r *Rules) Encode(level uint64) []byte { return r.shared.encode(level) }
+
+// ReadRules reads what Rules.Encode has returned.
+func (m *Machine) ReadRules(r *wire.Reader, level uint64) (rules Rules, err error) {
+	state.ReadSharedCounters(r)
+	err = rules.shared.decode(r, level, m.catalog.schema.Parameters)
+	return rules, err
+}
+
 func sharedCommand(ctx *Context) {
 	if ctx.Machine.group == 0 {
 		ctx.Out.Error(errOnlyDataGroup)

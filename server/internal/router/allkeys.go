@@ -2,10 +2,12 @@ package router
 
 import (
 	"cmp"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -22,8 +24,9 @@ import (
 
 // A gathering holds the progress that a call on all keys has made in its rounds so far.
 type gathering struct {
-	covered slots.Set    // slots that the replies to a read cover
-	found   []groupReply // those replies
+	covered   slots.Set      // slots that the replies to a read cover
+	found     []groupReply   // those replies
+	queriedAt map[int]uint64 // by group, for all that were asked: fsm.Machine.QueriedAt when it was read, or unknownIndex
 
 	left        slots.Set // slots that a flush has not reached yet
 	others      bool      // the flush has not reached the other databases yet
@@ -32,10 +35,14 @@ type gathering struct {
 	reachedRoot bool      // the flush has reached group 0
 }
 
+// unknownIndex is later than the index of any entry.
+const unknownIndex = math.MaxUint64
+
 // A groupReply is the reply of one group to a read of all keys.
 type groupReply struct {
-	slots slots.Set // slots that this reply covers and no earlier reply does; never empty
-	reply []byte
+	slots     slots.Set // slots that this reply covers and no earlier reply does; never empty
+	reply     []byte
+	queriedAt uint64 // see gathering.queriedAt
 }
 
 // readsAllKeys reports whether a command is a read of all keys that each group answers in the format of WithOwnership. SCAN is not such a
@@ -68,20 +75,9 @@ func (f fanOut) gather(out *output.Buffer) {
 		out.Error(errs.NoMaster)
 		return
 	}
-	complete, problem := false, ""
-	if f.needsOneMoment() {
-		complete = f.gatherAtOnce(out)
-		if !complete {
-			return
-		}
-	} else {
-		complete, problem = call.gathering.ask(f)
-	}
+	complete := f.collect(out)
 	switch {
-	case problem != "":
-		call.failOrWait(problem, out)
 	case !complete:
-		out.RefuseSlot()
 	case addsUp && c.isFormerMaster(false): // the node lost its groups in the meantime
 		out.Error(errs.NoMaster)
 	case join == command.JoinSum:
@@ -93,6 +89,17 @@ func (f fanOut) gather(out *output.Buffer) {
 	case join == command.JoinRandomKey:
 		joinRandomKey(out, call.gathering.found)
 	}
+}
+
+// askOrRefuse calls gathering.ask. If the replies are not complete, it answers or refuses the call.
+func (f fanOut) askOrRefuse(out *output.Buffer) (complete bool) {
+	complete, problem := f.call.gathering.ask(f)
+	if problem != "" {
+		f.call.failOrWait(problem, out)
+	} else if !complete {
+		out.RefuseSlot()
+	}
+	return complete
 }
 
 // ask queries the groups whose slots are not covered yet. It reports whether the replies now cover the scope, or returns an error text.
@@ -110,7 +117,9 @@ func (g *gathering) ask(f fanOut) (complete bool, problem string) {
 	if !settled {
 		return false, ""
 	}
+	g.queriedAt = map[int]uint64{}
 	for _, piece := range f.askGroups(scope.Minus(g.covered)) {
+		g.queriedAt[piece.group] = unknownIndex
 		if piece.Refused {
 			continue
 		}
@@ -118,6 +127,7 @@ func (g *gathering) ask(f fanOut) (complete bool, problem string) {
 		if problem != "" {
 			return false, problem
 		}
+		g.queriedAt[piece.group] = answer.queriedAt
 		overlap = overlap || !answer.slots.Intersect(g.covered).IsEmpty()
 		answer.slots = answer.slots.Minus(g.covered)
 		if !answer.slots.IsEmpty() {
@@ -145,36 +155,44 @@ func (f fanOut) askGroups(wanted slots.Set) []Call {
 	return r.do()
 }
 
-// WithOwnership returns a Task that replies with a two-element array: the slots that the group owns, as text, and the reply of task. The
-// returned Task refuses the call if the slots may have changed while task ran.
+// WithOwnership returns a Task that replies with an array: the slots that the group owns, as text, the reply of task, and from
+// fsm.LevelDefaults on fsm.Machine.QueriedAt. The returned Task refuses the call if the slots may have changed while task ran.
 func WithOwnership(task Task) Task {
 	return func(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
-		answerWithOwnership(g, out, func() *ownership.State {
-			task(c, g, call, out)
-			return g.Machine.Ownership()
-		})
+		answerWithOwnership(g, out, func(func()) { task(c, g, call, out) })
 	}
 }
 
 // readWithOwnership is like WithOwnership, but for a read of the machine. Slots are allowed to move once the read has taken its view, the
 // frozen state on which a long read runs. Otherwise a long read would never succeed while the cluster is being rebalanced.
 func readWithOwnership(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
-	answerWithOwnership(g, out, func() (seen *ownership.State) {
-		inCopy := rules{in: g, atRead: func() { seen = g.Machine.Ownership() }}
+	answerWithOwnership(g, out, func(atRead func()) {
 		read := c.plainCall(call.Info, call.DB, call.Args, false)
 		read.traits |= partial
-		c.do(inCopy, read).writeTo(out)
-		return cmp.Or(seen, g.Machine.Ownership())
+		c.do(rules{in: g, atRead: atRead}, read).writeTo(out)
 	})
 }
 
-// answerWithOwnership implements WithOwnership. runRead writes the reply, and returns the slot ownership of the state that it saw, or of a
-// later state.
-func answerWithOwnership(g *groups.Copy, out *output.Buffer, runRead func() *ownership.State) {
+// answerWithOwnership implements WithOwnership. runRead writes the reply. It may call atRead while the machine has the state that it sees.
+func answerWithOwnership(g *groups.Copy, out *output.Buffer, runRead func(atRead func())) {
 	before := g.Machine.Ownership()
-	out.Array(2)
+	hasIndex := g.Machine.HasLevel(fsm.LevelDefaults)
+	if hasIndex {
+		out.Array(3)
+	} else {
+		out.Array(2)
+	}
 	out.Text(before.Owned.String())
-	after := runRead()
+	var after *ownership.State
+	var queriedAt uint64
+	look := func() { after, queriedAt = g.Machine.Ownership(), g.Machine.QueriedAt() }
+	runRead(look)
+	if after == nil {
+		look()
+	}
+	if hasIndex {
+		out.Int(int64(queriedAt))
+	}
 	changed := before.Owned != after.Owned || before.LastAttempt != after.LastAttempt
 	moveBeganOrEnded := (before.Stage == ownership.None) != (after.Stage == ownership.None) // the slots may have left and come back
 	failedWithCopy := out.Errors > 0 && g.IsGone()
@@ -186,7 +204,12 @@ func answerWithOwnership(g *groups.Copy, out *output.Buffer, runRead func() *own
 // parseGroupReply parses the answer of a WithOwnership task. It returns an error text if the answer, or the reply inside it, is an error.
 func parseGroupReply(answer []byte) (f groupReply, problem string) {
 	elements := output.ElementsOf(answer)
-	if len(elements) != 2 {
+	switch len(elements) {
+	case 2:
+		f.queriedAt = unknownIndex
+	case 3:
+		f.queriedAt = uint64(output.IntegerIn(elements[2]))
+	default:
 		return f, cmp.Or(output.ErrorText(answer), errs.Uncertain)
 	}
 	owned, _ := output.BulkIn(elements[0])

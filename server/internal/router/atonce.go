@@ -1,22 +1,29 @@
 package router
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // This file lets a command on all keys of a plain connection take effect in all groups at once, as a transaction that holds every slot.
-// A flush always does that. DBSIZE and KEYS first try without the log, and check that no group has applied an entry meanwhile.
+// A flush always does that. A read first tries without the log, and then checks that nothing has come between the replies of the groups.
 
-// flushAtOnce runs one attempt of FLUSHDB in database 0, or of FLUSHALL.
+// flushAtOnce runs one attempt of FLUSHDB in database 0, of FLUSHALL, or of FT.DROPINDEX DD.
 func (f fanOut) flushAtOnce(out *output.Buffer) {
-	_, done := f.runAtOnce(out)
-	if !done {
+	// A group may lack the index, or still be building it. It says so even if it has no slots to flush, and then no group has deleted anything.
+	if f.call.usesDocuments() {
+		if _, done := f.runAtOnce(out, slots.Set{}); !done {
+			return
+		}
+	}
+	if _, done := f.runAtOnce(out, slots.All()); !done {
 		return
 	}
 	if problem := f.dropIndexes(); problem != "" {
@@ -26,53 +33,67 @@ func (f fanOut) flushAtOnce(out *output.Buffer) {
 	out.Status("OK")
 }
 
-// gatherAtOnce runs one attempt of a read of all keys whose reply must describe a single moment. It reports whether call.gathering has the
-// replies of the groups. If not, the call has been answered or refused.
-func (f fanOut) gatherAtOnce(out *output.Buffer) (complete bool) {
-	g := f.call.gathering
+// collect runs one attempt of a read of all keys. It reports whether call.gathering has the replies of all groups. If not, the call has been
+// answered or refused.
+func (f fanOut) collect(out *output.Buffer) (complete bool) {
+	c, call := f.client, f.call
+	readsMachines := call.kind == readKind || call.usesDocuments()
+	if !readsMachines || !c.keepsOrder() || c.ignoresHolds(call) {
+		return f.askOrRefuse(out)
+	}
 	for range readAttempts {
-		*g = gathering{}
-		before := f.client.committedIndexes()
-		complete, problem := g.ask(f)
-		switch {
-		case problem != "":
-			out.Error(problem)
-			return false
-		case !complete:
-			out.RefuseSlot()
-			return false
-		case slices.Equal(before, f.client.committedIndexes()):
-			return true
+		*call.gathering = gathering{}
+		noted := c.committedIndexes()
+		complete = f.askOrRefuse(out)
+		if !complete || f.repliesStand(noted) {
+			return complete
 		}
 	}
-	g.found, complete = f.runAtOnce(out)
+	call.gathering.found, complete = f.runAtOnce(out, slots.Set{})
 	return complete
 }
 
-// needsOneMoment reports whether a call is a read of all keys that must use gatherAtOnce.
-func (f fanOut) needsOneMoment() bool {
-	c, call := f.client, f.call
-	join := call.Spec.Spread.Join
-	addsUp := join == command.JoinSum || join == command.JoinKeys
-	return addsUp && call.kind == readKind && c.keepsOrder() && !c.ignoresHolds(call)
+// repliesStand reports whether the replies of the groups may be joined. noted is the result of committedIndexes before they were asked.
+//
+// Each group has waited for the transactions that other groups had run by then (awaitVisible). So a query has seen all of a transaction or
+// none of it, unless a group has run one since.
+func (f fanOut) repliesStand(noted map[int]uint64) bool {
+	g := f.call.gathering
+	hasKey := func(r groupReply) bool {
+		_, ok := output.BulkIn(r.reply)
+		return ok
+	}
+	switch join := f.call.Spec.Spread.Join; {
+	case join == command.JoinByCommand:
+		for group, index := range g.queriedAt {
+			if index > noted[group] {
+				return false
+			}
+		}
+		return true
+	case join == command.JoinRandomKey && slices.ContainsFunc(g.found, hasKey): // any key will do
+		return true
+	}
+	return maps.Equal(noted, f.client.committedIndexes())
 }
 
 // committedIndexes returns what this node knows each group with slots to have committed.
-func (c *Client) committedIndexes() (indexes []uint64) {
+func (c *Client) committedIndexes() map[int]uint64 {
+	indexes := map[int]uint64{}
 	m := c.node.ClusterMap()
 	for i := range m.Groups {
 		if g := &m.Groups[i]; !g.Slots.IsEmpty() {
-			indexes = append(indexes, uint64(g.Number), c.router.groups.Committed(g.Number))
+			indexes[g.Number] = c.router.groups.Committed(g.Number)
 		}
 	}
 	return indexes
 }
 
-// runAtOnce makes one attempt to run the call as a transaction, and returns the replies of the groups. If done is false, the call has been
-// answered with an error, or refused.
-func (f fanOut) runAtOnce(out *output.Buffer) (replies []groupReply, done bool) {
+// runAtOnce makes one attempt to run the call as a transaction, and returns the replies of the groups. A write deletes keys only in the
+// slots of flushed. If done is false, the call has been answered with an error, or refused.
+func (f fanOut) runAtOnce(out *output.Buffer, flushed slots.Set) (replies []groupReply, done bool) {
 	call := f.call
-	shares, obstacle := f.divideAllKeys()
+	shares, obstacle := f.divideAllKeys(flushed)
 	var parts []Call
 	if obstacle == "" {
 		parts = f.client.runShares(fsm.PartHead{}, shares)
@@ -89,7 +110,7 @@ func (f fanOut) runAtOnce(out *output.Buffer) (replies []groupReply, done bool) 
 		case len(elements) != 1 || output.ErrorText(elements[0]) == fsm.ReplySlotsArrived:
 			obstacle = errs.KeysHeld
 		case output.ErrorText(elements[0]) != "":
-			out.WriteRaw(elements[0])
+			call.failOrWait(output.ErrorText(elements[0]), out)
 			return nil, false
 		default:
 			replies = append(replies, groupReply{slots: *shares[i].slots, reply: slices.Clip(elements[0])})
@@ -109,7 +130,7 @@ func (f fanOut) runAtOnce(out *output.Buffer) (replies []groupReply, done bool) 
 
 // divideAllKeys returns a share for each group that has keys of the call. If one of them is known to have no leader, it returns that
 // obstacle instead, because the other groups would hold all their keys in vain.
-func (f fanOut) divideAllKeys() (shares []share, obstacle errs.Failure) {
+func (f fanOut) divideAllKeys(flushed slots.Set) (shares []share, obstacle errs.Failure) {
 	c, call := f.client, f.call
 	m := c.node.ClusterMap()
 	for i := range m.Groups {
@@ -123,7 +144,7 @@ func (f fanOut) divideAllKeys() (shares []share, obstacle errs.Failure) {
 		}
 		piece := Call{Info: call.Info, Args: call.Args}
 		if call.has(writes) {
-			piece.Args = append(slices.Clone(call.Args), []byte(g.Slots.String())) // see logitem.Header.Partial
+			piece.Args = append(slices.Clone(call.Args), []byte(g.Slots.Intersect(flushed).String())) // see logitem.Header.Partial
 		}
 		at, _ := searchShare(shares, g.Number)
 		shares = slices.Insert(shares, at, share{group: g.Number, queue: []Call{piece}, slots: &g.Slots})

@@ -31,7 +31,7 @@ func (c *Client) FlushSlots(e *commands.Info, set slots.Set) []byte {
 func (r *Request) flush(call *Call, out *output.Buffer) {
 	c := r.client
 	f := fanOut{client: c, call: call}
-	if call.gathering == nil && call.is(command.WholeDatabase) && c.keepsOrder() && seeded.Bug != seeded.FlushByGroup {
+	if call.gathering == nil && c.keepsOrder() && seeded.Bug != seeded.FlushByGroup {
 		f.flushAtOnce(out)
 		return
 	}

@@ -47,13 +47,8 @@ func onIndex(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 // depend, it runs further rounds. The pieces of each round must cover each slot exactly once, or the query starts again.
 func (f fanOut) joinByCommand(out *output.Buffer) {
 	c, call := f.client, f.call
-	pieces, complete, problem := f.finalPieces()
-	if problem != "" {
-		call.failOrWait(problem, out)
-		return
-	}
+	pieces, complete := f.finalPieces(out)
 	if !complete {
-		out.RefuseSlot()
 		return
 	}
 	merged := c.newOutput()
@@ -65,29 +60,32 @@ func (f fanOut) joinByCommand(out *output.Buffer) {
 }
 
 // finalPieces returns the pieces of the last round of a query, whose first round is complete. It reports whether all further rounds were
-// complete too, or returns an error text.
-func (f fanOut) finalPieces() (pieces [][]byte, complete bool, problem string) {
-	args, round := f.call.Args, f.call.gathering
+// complete too. If not, the call has been answered or refused.
+func (f fanOut) finalPieces(out *output.Buffer) (pieces [][]byte, complete bool) {
+	call := f.call
+	original := call.Args
+	defer func() { call.Args = original }()
 	for {
 		pieces = nil
-		for i := range round.found {
-			piece, _ := output.BulkIn(round.found[i].reply)
+		for i := range call.gathering.found {
+			piece, _ := output.BulkIn(call.gathering.found[i].reply)
 			pieces = append(pieces, piece)
 		}
-		next := f.call.IndexHooks.NextRound
-		if next == nil {
-			return pieces, true, ""
+		if call.IndexHooks.NextRound == nil {
+			return pieces, true
 		}
-		args, problem = next(args, pieces)
+		args, problem := call.IndexHooks.NextRound(call.Args, pieces)
+		if problem != "" {
+			call.failOrWait(problem, out)
+			return nil, false
+		}
 		if args == nil {
-			return pieces, true, problem
+			return pieces, true
 		}
-		again := *f.call
-		again.Args = args
-		round = new(gathering)
-		complete, problem = round.ask(fanOut{client: f.client, call: &again})
+		call.Args = args
+		complete = f.collect(out)
 		if !complete {
-			return nil, false, problem
+			return nil, false
 		}
 	}
 }

@@ -49,18 +49,19 @@ func importsOfComponent(name string) (may []string, ok bool) {
 	}
 	const c = componentsDir + "/"
 	more := map[string][]string{
-		"crossgroup": {c + "feed", c + "tickets", c + "tokens", c + "transactions", c + "waiting", "fsm/internal/agreement", "fsm/internal/once"},
-		"databases":  {"fsm/internal/types/search"},
-		"evictions":  {c + "feed"},
-		"feed":       {"fsm/internal/capture"},
-		"moves":      {c + "tokens", "fsm/internal/move", "fsm/internal/once", "fsm/internal/types/streams"},
-		"scripting":  {c + "replicas"},
-		"source":     {c + "waiting", "fsm/internal/types/search/foreign"},
-		"tickets":    {c + "waiting", "fsm/internal/once", "fsm/internal/seeded"},
-		"tokens":     {c + "scripting", c + "source", c + "transactions", "fsm/internal/lettercase", "fsm/internal/once"},
-		"topology":   {c + "waiting"},
-		"uploads":    {c + "feed", c + "transactions"},
-		"waiting":    {c + "transactions", "fsm/internal/once"},
+		"crossgroup": {c + "feed", c + "scripting", c + "tickets", c + "tokens", c + "transactions", c + "waiting", "fsm/internal/agreement",
+			"fsm/internal/once", "fsm/internal/types/search"},
+		"databases": {"fsm/internal/types/search"},
+		"evictions": {c + "feed"},
+		"feed":      {"fsm/internal/capture"},
+		"moves":     {c + "tokens", "fsm/internal/move", "fsm/internal/once", "fsm/internal/types/streams"},
+		"scripting": {c + "replicas"},
+		"source":    {c + "waiting", "fsm/internal/types/search/foreign"},
+		"tickets":   {c + "waiting", "fsm/internal/once", "fsm/internal/seeded"},
+		"tokens":    {c + "scripting", c + "source", c + "transactions", "fsm/internal/lettercase", "fsm/internal/once"},
+		"topology":  {c + "waiting"},
+		"uploads":   {c + "feed", c + "transactions"},
+		"waiting":   {c + "transactions", "fsm/internal/once"},
 	}
 	return componentImports(more[path.Base(name)]...), true
 }

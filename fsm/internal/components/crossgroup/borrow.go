@@ -37,13 +37,10 @@ func (r *runner) runBorrowed(s *Step, out reply.Sink) {
 		loans = append(loans, readLoan(r.take(group)))
 	}
 	changes := make([][]byte, len(loans))
-	switch i := slices.IndexFunc(loans, func(l loan) bool { return l.problem != "" }); {
-	case i >= 0:
+	if i := slices.IndexFunc(loans, func(l loan) bool { return l.problem != "" }); i >= 0 {
 		out.Error(loans[i].problem)
 		r.machine.ExceedLimit(loans[i].problem)
-	case r.pass != nil:
-		changes = r.borrowOnce(loans, out)
-	default:
+	} else {
 		changes = r.runOnCopies(loans, out)
 	}
 	for i, group := range s.Groups[1:] {
@@ -82,6 +79,9 @@ func (r *runner) runOnCopies(loans []loan, out reply.Sink) [][]byte {
 		r.apply(item, answer)
 		trial.stage = ended
 		r.inspect(func(ctx *machine.Context) { changes, problem = trial.changes(ctx) })
+		if problem == "" && m.ExceededLimit() == "" {
+			problem = r.promiseRoom(loans, trial.results)
+		}
 		m.ExceedLimit(problem)
 		exceeded = m.ExceededLimit()
 		if hasSavepoint {

@@ -212,6 +212,9 @@ func partCommand(ctx *machine.Context) {
 		return
 	}
 	p.limit, p.tokenLimit, p.shortage = entry.Growth.Limit, entry.Growth.TokenLimit, entry.Shortage
+	if inFlight := s.queue.MessageBytes(); inFlight >= largeLoanBytes && st.Level >= call.LevelDefaults && p.runsBorrowed(m.Group()) {
+		p.promised = inFlight
+	}
 	s.add(p.head.ID, p)
 	s.publishHolds(st)
 	Of(m).proposed(p.head.ID)

@@ -31,6 +31,7 @@ func Component() machine.Component {
 			New:    func(*state.State) any { return newSection() },
 			Fields: []state.Field{{Name: fieldName, Load: load}},
 			Freeze: freeze,
+			Loaded: adoptRules,
 			Bytes:  func(st *state.State) int64 { return sectionOf(st).bytes() },
 		},
 		Attach: func(m *machine.Machine) machine.Instance {
@@ -57,6 +58,8 @@ type CrossGroup struct {
 	notify  func(News) // see OnNews; may be nil
 	news    News       // of the current entry
 	counts  counts
+
+	queriedAt atomic.Uint64 // see QueriedAt
 }
 
 // counts are what this node has seen since it started, including entries that it has applied again.

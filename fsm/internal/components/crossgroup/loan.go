@@ -37,17 +37,29 @@ type loan struct {
 	shortage headroom.Shortage // of the group's leader
 	keys     [][]byte
 	items    [][]byte // they build copies of the keys that exist
+
+	// See room.go. Below call.LevelDefaults, and if the leader has set no limit, the room is headroom.UnlimitedRoom.
+	room, replaced int64
 }
 
 func (l *loan) append(dst []byte) []byte {
 	dst = appendNumbers(wire.AppendBytes(dst, l.problem), numberOf(l.returned), int64(l.shortage))
-	return appendByteStrings(appendByteStrings(dst, l.keys), l.items)
+	dst = appendByteStrings(appendByteStrings(dst, l.keys), l.items)
+	if l.room != headroom.UnlimitedRoom {
+		dst = appendNumbers(dst, l.room, l.replaced)
+	}
+	return dst
 }
 
 func readLoan(b []byte) loan {
 	r := wire.NewReader(b)
-	return loan{problem: string(r.Bytes()), returned: readInt(&r) != 0, shortage: headroom.Shortage(readInt(&r)),
-		keys: readByteStrings(&r), items: readByteStrings(&r)}
+	l := loan{problem: string(r.Bytes()), returned: readInt(&r) != 0, shortage: headroom.Shortage(readInt(&r)),
+		keys: readByteStrings(&r), items: readByteStrings(&r), room: headroom.UnlimitedRoom}
+	if r.Len() > 0 {
+		l.room = readInt(&r)
+		l.replaced = readInt(&r)
+	}
+	return l
 }
 
 // A lentKey is a key of a borrowed command.
@@ -88,7 +100,10 @@ func ownKeys(spec *command.Spec, args [][]byte, s *Step) (keys []lentKey) {
 // makeLoan copies this group's keys of the next command.
 func (r *runner) makeLoan(s *Step) loan {
 	spec, args, h := commandIn(r.machine, r.part.commands[r.part.next])
-	l := loan{shortage: r.part.shortage}
+	l := loan{shortage: r.part.shortage, room: headroom.UnlimitedRoom}
+	if st := r.machine.State(); st.Level >= call.LevelDefaults && !r.borrows(s) {
+		l.room = max(0, r.machine.Entry().Growth.Room(st))
+	}
 	if r.part.cancelled {
 		l.problem = Cancelled
 	}
@@ -104,6 +119,9 @@ func (r *runner) makeLoan(s *Step) loan {
 			if key.deleted && slices.ContainsFunc(ctx.DB.LinksAt(ref), func(link string) bool { return ctx.IsLinked(key.name, link) }) {
 				l.problem = errLinked
 				continue
+			}
+			if key.written {
+				l.replaced += ctx.DB.Size(ref)
 			}
 			item := copyOf(ctx, key, ref, left)
 			l.items = append(l.items, item)

@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/components/crossgroup"
 	"github.com/redraftdb/redraft/fsm/internal/componenttest"
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
@@ -17,7 +18,9 @@ import (
 // checkOrder has the steps of the suite for bundles, loans and commands on all keys.
 func checkOrder(t *testing.T, p pair) {
 	checkBundle(t, p)
-	checkLoansTakeTurns(t, p)
+	checkLoansTakeTurns(t, p, false)
+	checkLoansTakeTurns(t, p, true)
+	checkCopiesNeedRoom(t, p)
 	checkAllKeys(t, p)
 }
 
@@ -79,15 +82,17 @@ func checkBundle(t *testing.T, p pair) {
 }
 
 // checkLoansTakeTurns: however many commands copy large values, an outbox has few copies at a time.
-func checkLoansTakeTurns(t *testing.T, p pair) {
-	const commands, size = 6, 600_000
-	for i := range commands / 2 {
+func checkLoansTakeTurns(t *testing.T, p pair, rehearsed bool) {
+	const commands, size = 3, 550_000
+	for i := range commands {
 		p[1].Do(fmt.Sprintf("SETRANGE {b}%d %d x", i, size))
 	}
 	for i := range commands {
-		line := fmt.Sprintf("LCS {a}%d {b}%d", i, i/2)
+		line := fmt.Sprintf("LCS {a}%d {b}%d", i, i)
 		for group := range p {
-			p.propose(group, headOf(uint64(310+i), crossgroup.Step{Kind: crossgroup.Borrowed, Groups: []int{0, 1}, Keys: []int{1 + group}}), line)
+			head := headOf(uint64(310+i), crossgroup.Step{Kind: crossgroup.Borrowed, Groups: []int{0, 1}, Keys: []int{1 + group}})
+			head.Rehearsed = rehearsed
+			p.propose(group, head, line)
 		}
 	}
 	for round := 0; p.pending(0)+p.pending(1) > 0; round++ {
@@ -97,6 +102,33 @@ func checkLoansTakeTurns(t *testing.T, p pair) {
 		}
 	}
 	p.exchange(t)
+	p[1].Do("DEL {b}0 {b}1 {b}2")
+}
+
+// checkCopiesNeedRoom: three copies are admitted at once, but their target group has room for only two.
+func checkCopiesNeedRoom(t *testing.T, p pair) {
+	const copies = 3
+	before := p[0].Machine().State().DataBytes()
+	for i := range copies {
+		p[0].Do(fmt.Sprintf("SETRANGE {a}%d 70000 x", i))
+	}
+	size := (p[0].Machine().State().DataBytes() - before) / copies
+	limit := p[1].Machine().State().DataBytes() + 2*size + size/2
+	for i := range copies {
+		words := componenttest.Words(fmt.Sprintf("COPY {a}%d {b}%d", i, i))
+		for group := range p {
+			head := headOf(uint64(315+i), crossgroup.Step{Kind: crossgroup.Borrowed, Groups: []int{0, 1}, Keys: []int{1 + group}})
+			draft := crossgroup.DraftPart(nil, head.Append(nil), nil, []logitem.Draft{{Args: words}})
+			item := draft.Encode()
+			if group == 1 {
+				item = headroom.Limited(item, limit, 0, "")
+			}
+			p[group].Apply(item)
+		}
+	}
+	p.exchange(t)
+	p[1].Want("DEL {b}0 {b}1 {b}2", ":2")
+	p[0].Do("DEL {a}0 {a}1 {a}2")
 }
 
 // proposeOnAllKeys proposes a group's part of a command on all keys. A flush gets the group's slots as an argument.

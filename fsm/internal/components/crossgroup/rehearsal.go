@@ -8,8 +8,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/components/tokens"
 	"github.com/redraftdb/redraft/fsm/internal/components/transactions"
-	"github.com/redraftdb/redraft/fsm/internal/machine"
-	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
@@ -22,7 +20,8 @@ import (
 //  2. Each group sends the others a verdict: that it has reached the end, or the error of a limit. It stops early if it gets such an error.
 //  3. When a group has all verdicts, it answers each command with the first error. If there is none, it runs its part without limits.
 //
-// All passes do the same: the keys are held, the clock and the seed are fixed, and the data from other groups stays in the inbox.
+// All passes do the same: scripts may use only the keys that are held, the clock, the seed and the rules (rules.go) are fixed, and the data from
+// other groups stays in the inbox.
 
 // IsCheap reports whether a command may run without limits, because its arguments or the size of one key bound its cost.
 func IsCheap(spec *command.Spec) bool {
@@ -46,12 +45,13 @@ func (r *runner) isExempt(s *Step) bool {
 // A rehearsal is what a rehearsed part remembers between its passes. It is replicated.
 type rehearsal struct {
 	stage   rehearsalStage
-	seed    uint64   // takes the place of the entry's seed
-	time    int64    // in µs since the epoch. A script gets this time, plus one more than the index of its command
-	sent    int      // how many pieces of data the passes have sent
-	needs   []int    // for each participant, how much data the next pass needs from it
-	results [][]byte // of the borrowed commands that have run here; see borrowOnce
-	verdict string   // this group's error, or ""
+	seed    uint64 // takes the place of the entry's seed
+	time    int64  // in µs since the epoch. A script gets this time, plus one more than the index of its command
+	sent    int    // how many pieces of data the passes have sent
+	needs   []int  // for each participant, how much data the next pass needs from it
+	copied  []int  // for each participant, how many bytes the passes have sent it; see turns.go
+	rules   rules
+	verdict string // this group's error, or ""
 }
 
 type rehearsalStage uint8
@@ -63,6 +63,8 @@ const (
 	performed
 )
 
+func (re *rehearsal) isUnderWay() bool { return re.stage == rehearsing || re.stage == voted }
+
 // In a rehearsed transaction, the first byte of the data says what it is. Whatever follows the verdict has no such byte.
 const (
 	dataOfStep    = 's'
@@ -71,11 +73,10 @@ const (
 
 // A pass is one run through the commands of a rehearsed part.
 type pass struct {
-	isReal   bool
-	failure  string      // if not empty, the reply to every command
-	taken    map[int]int // by group: how much data the pass has used
-	sent     int         // how many pieces of data it has sent, or skipped because an earlier pass has sent them
-	borrowed int         // how many borrowed commands it has run
+	isReal  bool
+	failure string      // if not empty, the reply to every command
+	taken   map[int]int // by group: how much data the pass has used
+	sent    int         // how many pieces of data it has sent, or skipped because an earlier pass has sent them
 	*rehearsal
 }
 
@@ -88,13 +89,15 @@ func (r *runner) rehearse() (decided bool) {
 	re := &p.rehearsal
 	if re.stage == unrehearsed {
 		r.start()
-		*re = rehearsal{stage: rehearsing, seed: r.machine.Entry().Seed, time: st.NewTime(), needs: make([]int, len(p.head.Groups))}
+		participants := len(p.head.Groups)
+		*re = rehearsal{stage: rehearsing, seed: r.machine.Entry().Seed, time: st.NewTime(), needs: make([]int, participants),
+			copied: make([]int, participants), rules: rulesOf(st)}
 		st.LastTime += int64(len(p.commands))
 	}
 	if re.stage == rehearsing {
 		failure, _ := r.verdicts()
 		finished := failure != ""
-		if !finished && r.hasNeededData() {
+		if !finished && r.hasNeededData() && !r.awaitsTurnToRehearse() {
 			failure, finished = r.tryPass()
 		}
 		if !finished {
@@ -157,7 +160,7 @@ func (r *runner) tryPass() (failure string, finished bool) {
 	dry.pass = &pass{taken: map[int]int{}, rehearsal: re}
 
 	m.BeginSavepoint()
-	finished = dry.runPass()
+	r.underRules(func() { finished = dry.runPass() })
 	failure = m.ExceededLimit()
 	m.Rollback()
 	m.EndUnit()
@@ -198,7 +201,7 @@ func (r *runner) perform() {
 	p.limit = 0
 	p.budget = call.UnboundedWork
 	if failure == "" {
-		r.runPass()
+		r.underRules(func() { r.runPass() })
 	}
 	r.pass.failure = transactions.Aborted(failure)
 	for p.next < len(p.commands) {
@@ -218,6 +221,15 @@ func (r *runner) perform() {
 // isRehearsing reports whether the commands that are running will be undone.
 func (r *runner) isRehearsing() bool { return r.pass != nil && !r.pass.isReal }
 
+// isRehearsedScript reports whether the next command is a script that runs in several passes.
+func (r *runner) isRehearsedScript() bool {
+	if r.pass == nil {
+		return false
+	}
+	spec, _, _ := commandIn(r.machine, r.part.commands[r.part.next])
+	return spec.Script != 0
+}
+
 // replySink returns the sink for the reply to the next command.
 func (r *runner) replySink() reply.Sink {
 	if r.isRehearsing() {
@@ -229,14 +241,20 @@ func (r *runner) replySink() reply.Sink {
 // send sends data to another participant, unless an earlier pass has done so.
 func (r *runner) send(group int, data []byte) {
 	if p := r.pass; p != nil {
+		isNew := !r.hasSentBefore()
 		p.sent++
-		if p.isReal || p.sent <= p.rehearsal.sent {
+		if !isNew || !r.noteCopy(group, len(data)) {
 			return
 		}
 		p.rehearsal.sent = p.sent
 		data = append([]byte{dataOfStep}, data...)
 	}
 	r.section().queue.Send(r.transaction, group, data, r.now)
+}
+
+// hasSentBefore reports whether an earlier pass has sent the data that would be sent next.
+func (r *runner) hasSentBefore() bool {
+	return r.pass != nil && (r.pass.isReal || r.pass.sent < r.pass.rehearsal.sent)
 }
 
 // hasData reports whether take would return data from each of some groups.
@@ -261,37 +279,23 @@ func (r *runner) take(group int) []byte {
 	return data[min(1, len(data)):]
 }
 
-// borrowOnce is like runOnCopies, but all passes get the reply and this group's changes from the first. Those belong to the changes that
-// the other groups have got, even if a function or a user has been replaced since.
-func (r *runner) borrowOnce(loans []loan, out reply.Sink) [][]byte {
-	p := r.pass
-	changes := make([][]byte, len(loans))
-	spec, _, _ := commandIn(r.machine, r.part.commands[r.part.next])
-	held := &heldReply{client: machine.ClientOf(out)}
-	held.ResetUnlimited(reply.Discard, r.part.head.RESP3)
-	switch {
-	case p.borrowed == len(p.results):
-		changes = r.runOnCopies(loans, held)
-		p.results = append(slices.Clip(p.results), append(wire.AppendBytes(nil, held.Encoded()), changes[0]...))
-	case p.isReal && spec.Script != 0:
-		r.runOnCopies(loans, held) // for what it publishes and logs
-	}
-	result := wire.NewReader(p.results[p.borrowed])
-	p.borrowed++
-	once.Replay(result.Bytes(), out)
-	changes[0] = result.Rest()
-	return changes
-}
-
-func (re *rehearsal) append(dst []byte) []byte {
+// append is like rules.append.
+func (re *rehearsal) append(dst []byte, version, level uint64) []byte {
 	dst = appendNumbers(dst, int64(re.stage), int64(re.seed), re.time, int64(re.sent))
-	dst = appendByteStrings(appendInts(dst, re.needs), re.results)
-	return wire.AppendBytes(dst, re.verdict)
+	dst = wire.AppendBytes(appendInts(appendInts(dst, re.needs), re.copied), re.verdict)
+	if re.isUnderWay() {
+		dst = re.rules.append(dst, version, level)
+	}
+	return dst
 }
 
 // readRehearsal reads what rehearsal.append has written for a transaction with a number of participants.
 func readRehearsal(r *wire.Reader, participants int) (re rehearsal, ok bool) {
 	re = rehearsal{stage: rehearsalStage(readInt(r)), seed: r.Uvarint(), time: readInt(r), sent: int(readInt(r)), needs: readInts(r),
-		results: readByteStrings(r), verdict: string(r.Bytes())}
-	return re, re.stage <= performed && (re.stage != rehearsing || len(re.needs) == participants)
+		copied: readInts(r), verdict: string(r.Bytes())}
+	if !re.isUnderWay() {
+		return re, re.stage <= performed
+	}
+	re.rules = readRules(r)
+	return re, len(re.needs) == participants && len(re.copied) == participants
 }

@@ -1,9 +1,14 @@
 package crossgroup_test
 
 import (
+	"fmt"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/internal/components/crossgroup"
+	"github.com/redraftdb/redraft/fsm/internal/components/scripting"
+	"github.com/redraftdb/redraft/fsm/internal/componenttest"
+	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
 // checkRehearsals runs transactions that carry an element from a to b and back, so that both groups need several passes. In the first two, one
@@ -30,4 +35,48 @@ func checkRehearsals(t *testing.T, p pair) {
 	p[0].Want("SCARD {a}back", ":2")
 	p[1].Want("GET {b}count", `"1"`)
 	p[1].Want("SCARD {b}set", ":2")
+}
+
+// proposeRehearsed proposes a transaction in which each group runs a script.
+func (p pair) proposeRehearsed(serial uint64, scripts ...string) {
+	head := headOf(serial)
+	head.Rehearsed = true
+	for group, line := range scripts {
+		script := scripting.DraftScript(acl.Default, logitem.Draft{Args: componenttest.Words(line)})
+		draft := crossgroup.DraftPart(nil, head.Append(nil), nil, []logitem.Draft{script})
+		p[group].Apply(draft.Encode())
+	}
+}
+
+// checkChangesAfterRehearsal: a group has sent its verdict, and then something changes that would stop its script. The other group has run
+// its part by then.
+func checkChangesAfterRehearsal(t *testing.T, p pair) {
+	load := func(body string) {
+		p[0].Do(fmt.Sprintf(`FUNCTION LOAD REPLACE "#!lua name=lib\nredis.register_function('add', function(keys) %s end)"`, body))
+	}
+	const add = "for i = 1, 1000 do end return redis.call('INCR', keys[1])"
+	steps := p[0].Machine().Settings().Text("lua-max-steps")
+	for i, change := range []func(){
+		func() { load("return 0") },
+		func() { p[0].Set("lua-max-steps", "1000") },
+	} {
+		load(add)
+		p.proposeRehearsed(60+uint64(i), "FCALL add 1 {a}calls", "FCALL add 1 {b}calls")
+		p.deliver(0)
+		p.deliver(1)
+		if p.pending(0) != 0 || p.pending(1) != 1 {
+			t.Fatal("want a transaction that only group 0 has run")
+		}
+		change()
+		p.exchange(t)
+		p[0].Want("GET {a}calls", fmt.Sprintf(`"%d"`, i+1))
+		p[1].Want("GET {b}calls", fmt.Sprintf(`"%d"`, i+1))
+	}
+	p[0].Set("lua-max-steps", steps)
+
+	// A key that is not held could change too, so a script must not use it.
+	p.proposeRehearsed(65, "FCALL add 1 {a}calls", `EVAL "return redis.call('INCR', 'c')" 1 {b}calls`)
+	p.exchange(t)
+	p[0].Want("GET {a}calls", `"2"`)
+	p[1].Want("EXISTS c", ":0")
 }

@@ -72,7 +72,9 @@ func (h host) Run(t *agreement.Transaction) agreement.Progress {
 	if !r.part.isIndependent() {
 		h.feed.BeginPart(changefeed.Transaction(t.ID))
 	}
+	r.noteIfQueried()
 	progress := r.run()
+	r.noteIfQueried()
 	h.feed.LeavePart()
 	if progress != agreement.Done {
 		m.BetweenItems()
@@ -218,7 +220,7 @@ func (r *runner) runCommand() {
 	if !p.isIndependent() {
 		st.Clock = p.clock
 	}
-	st.Holds = othersHolds{r.section(), r.transaction, p.head.Slots != nil}
+	st.Holds = othersHolds{r.section(), r.transaction, p.head.Slots != nil, r.isRehearsedScript()}
 	entry.Author = p.author
 	entry.Growth = headroom.Growth{Limit: p.limit, TokenLimit: p.tokenLimit}
 	entry.Shortage = p.shortage
@@ -282,6 +284,8 @@ func (r *runner) complete(out reply.Sink) {
 		out.Error(Cancelled)
 	case r.hasFurtherSlots():
 		out.Error(SlotsArrived)
+	case p.writesAllKeys(r.machine):
+		r.applyToAllKeys(out)
 	case p.head.Bundle:
 		r.machine.RunDated(p.commands[p.next], func() { r.apply(p.commands[p.next], out) })
 	case r.isExempt(s):
@@ -342,14 +346,15 @@ type othersHolds struct {
 	*section
 	running      *agreement.Transaction
 	keepsToSlots bool // it is a command on all keys, which uses no slot that it does not hold
+	confined     bool // all keys that it does not hold itself count as held
 }
 
 // HoldsKey implements state.Holds.
 func (o othersHolds) HoldsKey(slot uint16, key []byte, write bool) bool {
-	return !o.running.HasKey(slot, key) && o.section.HoldsKey(slot, key, write)
+	return !o.running.HasKey(slot, key) && (o.confined || o.section.HoldsKey(slot, key, write))
 }
 
 // HoldsSlot implements state.Holds.
 func (o othersHolds) HoldsSlot(slot uint16) bool {
-	return !o.keepsToSlots && !o.running.HasSlot(slot) && o.section.HoldsSlot(slot)
+	return !o.keepsToSlots && !o.running.HasSlot(slot) && (o.confined || o.section.HoldsSlot(slot))
 }

@@ -51,6 +51,7 @@ type part struct {
 	refused   bool   // with a token: the only command has failed in a way that leaves the token unused
 
 	rehearsal rehearsal // with Head.Rehearsed
+	promised  int64     // bytes that the lenders of its commands may have to store for other transactions; see room.go
 
 	replies *tickets.Recorder // with a ticket: records the replies. It is not replicated, and nil if this node has missed some
 }
@@ -119,6 +120,7 @@ func freeze(st *state.State) state.Frozen {
 		b = binary.AppendUvarint(appendNumbers(b, int64(group)), s.received[group])
 	}
 	var pending []part
+	version, level := st.Shared.Version, st.Level
 	for t := range s.queue.Pending() {
 		p := *s.parts[t.ID]
 		p.recorded = slices.Clip(p.recorded)
@@ -127,7 +129,7 @@ func freeze(st *state.State) state.Frozen {
 	return state.Frozen{Save: func(out *snapshot.Writer) {
 		out.Aux(fieldName, append([]byte{fieldQueue}, b...))
 		for i := range pending {
-			out.Aux(fieldName, pending[i].append([]byte{fieldPart}))
+			out.Aux(fieldName, pending[i].append([]byte{fieldPart}, version, level))
 		}
 	}}
 }
@@ -138,14 +140,18 @@ const (
 	fieldPart  = 'p'
 )
 
-func (p *part) append(dst []byte) []byte {
+// append is like rules.append.
+func (p *part) append(dst []byte, version, level uint64) []byte {
 	dst = appendNumbers(dst, p.limit, p.tokenLimit, int64(p.shortage), p.clock, numberOf(p.started), max(0, p.budget), int64(p.next),
 		numberOf(p.waiting), numberOf(p.tooLong), numberOf(p.refused), numberOf(p.cancelled), numberOf(p.stopped))
 	dst = wire.AppendBytes(dst, p.claim)
 	dst = wire.AppendBytes(dst, p.recorded)
 	dst = wire.AppendBytes(dst, p.item)
 	if p.head.Rehearsed {
-		dst = p.rehearsal.append(dst)
+		dst = p.rehearsal.append(dst, version, level)
+	}
+	if p.promised != 0 {
+		dst = appendNumbers(dst, p.promised)
 	}
 	return dst
 }
@@ -200,6 +206,9 @@ func (s *section) readPart(r *wire.Reader) error {
 	if p.head.Rehearsed {
 		p.rehearsal, valid = readRehearsal(r, len(p.head.Groups))
 	}
+	if r.Len() > 0 {
+		p.promised = readInt(r)
+	}
 	t := s.queue.Find(p.head.ID)
 	if !valid || t == nil || s.parts[t.ID] != nil || !slices.Equal(t.Groups, p.head.Groups) || p.next > len(p.commands) {
 		return agreement.ErrFormat
@@ -215,7 +224,12 @@ func (c *CrossGroup) checkState(next *state.State) error {
 		return agreement.ErrFormat
 	}
 	for t := range s.queue.Pending() {
-		if err := s.parts[t.ID].check(c.machine, next.Ownership.Group); err != nil {
+		p := s.parts[t.ID]
+		err := p.check(c.machine, next.Ownership.Group)
+		if err == nil {
+			err = p.rehearsal.rules.decode(c.machine, next)
+		}
+		if err != nil {
 			return err
 		}
 	}

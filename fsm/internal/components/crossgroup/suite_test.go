@@ -179,6 +179,7 @@ func TestSuite(t *testing.T) {
 		p[1].Want("LLEN b", ":1")
 
 		checkRehearsals(t, p)
+		checkChangesAfterRehearsal(t, p)
 		checkRefusedFlush(p)
 		checkShardChannel(t, p)
 		checkExpiredHeldKey(t, p)

@@ -33,6 +33,7 @@ type result struct {
 	changed [][]byte // the keys, in the order of their first changes
 	effects [][]byte // items
 	events  []byte   // for each a class, a name and a key
+	size    int64    // of the changed values; it is set by trial.changes
 }
 
 func newTrial(spec *command.Spec, loans []loan) *trial {
@@ -113,11 +114,13 @@ func (t *trial) changes(ctx *machine.Context) (all [][]byte, problem string) {
 	if t.strayed {
 		return nil, errUndeclared
 	}
-	for _, r := range t.results {
+	for i := range t.results {
+		r := &t.results[i]
 		items, left := r.effects, int64(MaxCopyBytes)
 		for _, key := range r.changed {
 			item := logitem.Append(nil, 0, [][]byte{[]byte("del"), key})
 			if ref, found := ctx.DB.Find(key); found {
+				r.size += ctx.DB.Size(ref)
 				item = wholeKey(ctx, key, ref, left, func(link string) (string, bool) { return link, true })
 			}
 			if item == nil {

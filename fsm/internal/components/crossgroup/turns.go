@@ -1,6 +1,8 @@
 package crossgroup
 
 import (
+	"slices"
+
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
@@ -13,6 +15,8 @@ import (
 //
 // Only earlier transactions count. A later one may be waiting for this one in the borrower, so both would wait forever. And only the loans to
 // the same group count, so that a group without a majority does not hold up the others.
+//
+// In a rehearsed transaction, all data is in use until the last pass. So it counts as a loan, and its total for one group is limited.
 
 const (
 	largeLoanBytes = 64 << 10
@@ -31,10 +35,42 @@ func (r *runner) noteIfLarge(l *loan) {
 	}
 }
 
+// noteCopy must be called before a pass sends new data to a group. It returns false if the transaction has sent too much already.
+func (r *runner) noteCopy(group, size int) (ok bool) {
+	re, at := r.pass.rehearsal, slices.Index(r.part.head.Groups, group)
+	if re.copied[at] >= MaxCopyBytes {
+		r.machine.ExceedLimit(errTooLarge())
+		return false
+	}
+	re.copied = slices.Clone(re.copied) // a snapshot may be reading it
+	re.copied[at] += size
+	return true
+}
+
 // awaitsTurnToLend reports whether the next command must wait because of the second rule. It is tried again when a transaction has advanced.
 func (r *runner) awaitsTurnToLend() bool {
 	s := r.part.head.step(r.part.next)
-	if s == nil || s.Kind != Borrowed || r.borrows(s) || r.part.waiting {
+	return s != nil && !r.part.waiting && r.awaitsTurnFor(s)
+}
+
+// awaitsTurnToRehearse is like awaitsTurnToLend, but for a whole pass.
+func (r *runner) awaitsTurnToRehearse() bool {
+	var checked []int // borrowers
+	for i := range r.part.head.Steps {
+		s := &r.part.head.Steps[i]
+		if s.Kind != Borrowed || slices.Contains(checked, s.Groups[0]) {
+			continue
+		}
+		if r.awaitsTurnFor(s) {
+			return true
+		}
+		checked = append(checked, s.Groups[0])
+	}
+	return false
+}
+
+func (r *runner) awaitsTurnFor(s *Step) bool {
+	if s.Kind != Borrowed || r.borrows(s) {
 		return false
 	}
 	section := r.section()
@@ -50,8 +86,11 @@ func (r *runner) awaitsTurnToLend() bool {
 	return inUse >= lentBytes
 }
 
-// lentTo returns the size of the large loan that a group is using for the part's next command, or 0.
+// lentTo returns the size of the part's large loans that a group is using.
 func (p *part) lentTo(group int) int64 {
+	if at := slices.Index(p.head.Groups, group); at >= 0 && p.rehearsal.isUnderWay() && p.rehearsal.copied[at] >= largeLoanBytes {
+		return int64(p.rehearsal.copied[at])
+	}
 	if len(p.claim) == 0 {
 		return 0
 	}

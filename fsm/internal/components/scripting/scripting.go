@@ -118,17 +118,21 @@ func (s *Scripting) Libraries() *scripts.Libraries { return s.libraries.Load() }
 
 func (s *Scripting) share() func(dst []byte) []byte {
 	libraries := s.store().libraries // immutable
-	return func(dst []byte) []byte {
-		dst = binary.AppendUvarint(dst, uint64(len(libraries.All())))
-		for _, l := range libraries.All() {
-			dst = wire.AppendBytes(dst, l.Source)
-			dst = binary.AppendUvarint(dst, uint64(l.Steps))
-		}
-		return dst
-	}
+	return func(dst []byte) []byte { return AppendLibraries(dst, libraries) }
 }
 
-func (s *Scripting) readShared(ctx *machine.Context, r *wire.Reader, _ uint64) (adopt func(), err error) {
+// AppendLibraries appends libraries to dst, in the format of the shared state.
+func AppendLibraries(dst []byte, libraries *scripts.Libraries) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(libraries.All())))
+	for _, l := range libraries.All() {
+		dst = wire.AppendBytes(dst, l.Source)
+		dst = binary.AppendUvarint(dst, uint64(l.Steps))
+	}
+	return dst
+}
+
+// ReadLibraries reads what AppendLibraries has written. It compiles only the libraries that differ from those in known.
+func (s *Scripting) ReadLibraries(r *wire.Reader, known *scripts.Libraries) (*scripts.Libraries, error) {
 	var stored []scripts.Stored
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		stored = append(stored, scripts.Stored{Source: r.Bytes(), Steps: int64(r.Uvarint())})
@@ -138,10 +142,18 @@ func (s *Scripting) readShared(ctx *machine.Context, r *wire.Reader, _ uint64) (
 	}
 	engine := s.engines.Get().(*lua.Engine)
 	defer s.engines.Put(engine)
-	local := s.store()
-	libraries, err := local.libraries.Replace(engine, stored)
+	libraries, err := known.Replace(engine, stored)
 	if err != nil {
 		return nil, fmt.Errorf("a library of the shared state: %w", err)
+	}
+	return libraries, nil
+}
+
+func (s *Scripting) readShared(ctx *machine.Context, r *wire.Reader, _ uint64) (adopt func(), err error) {
+	local := s.store()
+	libraries, err := s.ReadLibraries(r, local.libraries)
+	if err != nil {
+		return nil, err
 	}
 	flushesBefore := ctx.State.Shared.ScriptFlushes
 	return func() {

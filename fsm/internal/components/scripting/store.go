@@ -47,6 +47,9 @@ func storeOf(st *state.State) *store { return state.Of[store](st) }
 // Libraries returns the libraries of functions in a state. They are immutable.
 func Libraries(st *state.State) *scripts.Libraries { return storeOf(st).libraries }
 
+// LendLibraries is like machine.Rules.Lend, but for libraries.
+func LendLibraries(st *state.State, libraries *scripts.Libraries) { storeOf(st).libraries = libraries }
+
 func freeze(st *state.State) state.Frozen {
 	libraries := storeOf(st).libraries
 	cached := storeOf(st).cache.Encode()

@@ -194,6 +194,10 @@ func deleteInSlots(ctx *call.Context, keys fate) {
 	if x == nil || !mayDeleteKeys(ctx, x) {
 		return
 	}
+	if machine.ContextOf(ctx).Indivisible {
+		deleteAtOnce(ctx, x, &wanted)
+		return
+	}
 	var done slots.Set
 	stopBudget := ctx.Budget - min(deleteWork, ctx.Budget/2)
 	for slot := range wanted.Intersect(machine.ContextOf(ctx).State.Ownership.Writable()).Slots() {
@@ -205,6 +209,20 @@ func deleteInSlots(ctx *call.Context, keys fate) {
 		}
 	}
 	ctx.Out.Text(done.String())
+}
+
+// deleteAtOnce deletes the keys of an index in all the wanted slots. It empties the index first, because removing each document could take
+// minutes. The server drops the index next.
+func deleteAtOnce(ctx *call.Context, x *catalog.Index, wanted *slots.Set) {
+	var keys []string
+	if !wanted.IsEmpty() {
+		keys = slices.DeleteFunc(slices.Collect(x.Keys()), func(key string) bool { return !wanted.Has(int(command.Slot([]byte(key)))) })
+	}
+	if len(keys) > 0 {
+		indexesFor(ctx).RebuildIndex(x, ctx.DB)
+		deleteKeys(ctx, keys)
+	}
+	ctx.Out.Text(wanted.String())
 }
 
 func keysInSlot(ctx *call.Context, x *catalog.Index, slot int) (keys []string) {

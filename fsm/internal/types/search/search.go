@@ -49,8 +49,8 @@ func indexesFor(ctx *call.Context) *catalog.Catalog { return indexesOf(machine.C
 // isPartial reports whether the command is one group's share of a client's command.
 func isPartial(ctx *call.Context) bool { return machine.ContextOf(ctx).Partial }
 
-// isNested reports whether the command is part of a transaction or a script.
-func isNested(ctx *call.Context) bool { return ctx.Scripted || ctx.Access.Nested }
+// isNested reports whether the command is part of a client's transaction or script.
+func isNested(ctx *call.Context) bool { return ctx.Scripted || (ctx.Access.Nested && !isPartial(ctx)) }
 
 // lookup returns the index that has the given name or alias. It replies with an error and returns nil if the index does not exist (the
 // error is then errNotFound), if the database is not 0, or if the user may not read the index's keys.

@@ -23,7 +23,8 @@ func TestOrder(t *testing.T) {
 			run  func(*place)
 		}{
 			{"jobs", checkJobFollowsPayload}, {"counters", checkCounters}, {"bundles", checkBundles}, {"messages", checkMessagesInBundle},
-			{"flushes", checkFlushes}, {"random", checkRandomPipelines},
+			{"reads", checkReadsInOrder}, {"flushes", checkFlushes}, {"queries", checkQueries}, {"drops", checkDroppedIndexes},
+			{"random", checkRandomPipelines},
 		} {
 			t.Log(test.name)
 			test.run(newPlace(t, c, test.name))
@@ -86,6 +87,21 @@ func checkCounters(p *place) {
 		return nil
 	})
 	p.connect(p.node).run("GET counter0", strconv.Itoa(writers*rounds), "GET counter7", strconv.Itoa(writers*rounds))
+}
+
+// checkReadsInOrder: a pipeline reads a job's ID and then its payload, but first it has to wait for a third group. The payload's group
+// answers at once. If the job is written meanwhile, that answer is out of date.
+func checkReadsInOrder(p *place) {
+	slow := p.cluster.Nodes[slices.IndexFunc(p.cluster.Nodes, func(n *harness.Node) bool { return n != p.node && n != p.far })]
+	reader, producer := p.connect(p.node), p.connect(p.node)
+	reader.run("GET #payload", "<nil>")
+	first := "GET " + p.cluster.KeyAt(slow, "reads")
+	resume := slow.Stall()
+	reader.send(first, "GET @job", "GET #payload")
+	time.Sleep(20 * time.Millisecond)
+	producer.run("SET #payload done", "OK", "SET @job 1", "OK")
+	resume()
+	reader.expect("<nil>", "1", "done")
 }
 
 func compareNumbers(a, b string) int {
@@ -197,6 +213,95 @@ func checkFlushes(p *place) {
 	resume()
 	c.expect("OK")
 	other.expect("3")
+}
+
+// whileWriting lets a client at each node call check some times, while another client calls write.
+func (p *place) whileWriting(times int, write, check func(c connection, round int) error) {
+	conns := []connection{p.connect(p.node)}
+	for _, n := range p.cluster.Nodes {
+		conns = append(conns, p.connect(n))
+	}
+	var finished atomic.Int32
+	harness.RunConcurrently(p.t, len(conns), func(i int) (err error) {
+		if i == 0 {
+			for round := 0; err == nil && int(finished.Load()) < len(p.cluster.Nodes); round++ {
+				err = write(conns[i], round)
+			}
+			return err
+		}
+		defer finished.Add(1)
+		for round := 0; err == nil && round < times; round++ {
+			time.Sleep(time.Duration(i*round%7) * 300 * time.Microsecond)
+			err = check(conns[i], round)
+		}
+		return err
+	})
+}
+
+// checkQueries: a key moves back and forth between two groups. Queries and RANDOMKEY always find it exactly once.
+func checkQueries(p *place) {
+	c := p.connect(p.node)
+	rename := func(c connection, round int) error {
+		names := []string{"doc@", "doc#"}
+		if got := c.sendAndRead([]string{"RENAME " + names[round%2] + " " + names[1-round%2]})[0]; got != "OK" {
+			return fmt.Errorf("RENAME answers %s", got)
+		}
+		return nil
+	}
+	findOnce := func(queries ...string) func(connection, int) error {
+		return func(c connection, round int) error {
+			query := queries[round%len(queries)]
+			if got := c.sendAndRead([]string{query})[0]; strings.Count(got, "doc{") != 1 {
+				return fmt.Errorf("%s answers %s", query, got)
+			}
+			return nil
+		}
+	}
+	c.run("FLUSHALL", "OK", "TS.ADD doc@ 1 1 LABELS kind any", "1")
+	p.whileWriting(9, rename, findOnce("TS.QUERYINDEX kind=any", "TS.MGET FILTER kind=any", "RANDOMKEY"))
+	c.run("FLUSHALL", "OK", "FT.CREATE docs PREFIX 1 doc SCHEMA text TEXT", "OK", "HSET doc@ text word_doc{", "1")
+	p.whileWriting(6, rename, findOnce("FT.SEARCH docs word NOCONTENT WITHSCORES", "FT.AGGREGATE docs * LOAD 1 text WITHCURSOR"))
+
+	// Transactions on other keys do not send a query through the log.
+	before, written := p.finishedParts(), 0
+	p.whileWriting(3, func(c connection, _ int) error {
+		c.run("MSET @other 1 #other 1", "OK")
+		written++
+		return nil
+	}, findOnce("FT.SEARCH docs word NOCONTENT"))
+	p.connect(p.node).run("GET @other", "1")
+	if n := p.finishedParts() - before; n != written {
+		p.t.Errorf("%d writes have taken %d transactions", written, n)
+	}
+}
+
+// checkDroppedIndexes: FT.DROPINDEX DD deletes all documents of a transaction, or none.
+func checkDroppedIndexes(p *place) {
+	p.node.Must("FLUSHALL")
+	p.whileWriting(1, func(c connection, _ int) error {
+		got := c.sendAndRead([]string{"MULTI", "HINCRBY doc@ n 1", "HINCRBY doc# n 1", "EXEC"})[3]
+		if first, second, _ := strings.Cut(strings.Trim(got, "[]"), " "); first != second {
+			return fmt.Errorf("the counters are %s", got)
+		}
+		return nil
+	}, func(c connection, _ int) error {
+		name := fmt.Sprint("index", rand.Int())
+		got := c.sendAndRead([]string{"FT.CREATE " + name + " PREFIX 1 doc SCHEMA n NUMERIC", "FT.DROPINDEX " + name + " DD"})
+		if !slices.Equal(got, []string{"OK", "OK"}) {
+			return fmt.Errorf("the replies are %q", got)
+		}
+		return nil
+	})
+
+	c, reader := p.connect(p.node), p.connect(p.node)
+	c.run("FLUSHALL", "OK", "FT.CREATE last PREFIX 1 doc SCHEMA n NUMERIC", "OK", "HSET doc@ n 1", "1", "HSET doc# n 1", "1", "SET @other 1", "OK")
+	resume := p.far.Stall()
+	c.send("FT.DROPINDEX last DD")
+	time.Sleep(50 * time.Millisecond)
+	reader.run("RAFT CONSISTENCY stale", "OK", "EXISTS doc@", "1")
+	resume()
+	c.expect("OK")
+	c.run("DBSIZE", "1", "FT.CREATE last SCHEMA n NUMERIC", "OK")
 }
 
 // checkRandomPipelines: pipelines of random commands and transactions get the replies of a cluster with one group.

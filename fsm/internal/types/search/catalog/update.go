@@ -100,7 +100,7 @@ func (c *Catalog) updateWithin(db *keyspace.Database, l Limits, maxWork int64) (
 	for _, x := range indexes {
 		for _, key := range keysOf(x) {
 			if p.work > maxWork && x.Definition().Covers(key) {
-				c.rebuild(x, db)
+				c.RebuildIndex(x, db)
 				break
 			}
 			fits := p.update(x, key)
@@ -245,11 +245,12 @@ func (p *pass) build(x *Index, share int64) (stall *Stall) {
 func (c *Catalog) Rebuild(db *keyspace.Database) {
 	c.changed = nil
 	for _, x := range c.indexes {
-		c.rebuild(x, db)
+		c.RebuildIndex(x, db)
 	}
 }
 
-func (c *Catalog) rebuild(x *Index, db *keyspace.Database) {
+// RebuildIndex empties one index, and restarts its scan.
+func (c *Catalog) RebuildIndex(x *Index, db *keyspace.Database) {
 	x.Index = index.New(x.Definition())
 	c.setScan(x, scan{running: db.Stored() > 0})
 	c.overhead += call.WorkStore * (1 + x.sizes.fields)
