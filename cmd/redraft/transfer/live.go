@@ -23,11 +23,20 @@ var errEnoughDifferences = errors.New("enough differences were found")
 // A LiveComparison is the result of CompareLive.
 type LiveComparison struct {
 	Comparison
+	changing map[int][]string // by database, the keys that the source wrote during every attempt to compare them
+
+	// These are functions and not a *liveComparer, because each package that can reach the types of go-redis takes seconds longer to compile.
+	comparePaused func(ctx context.Context, db int, keys []string) (differences int, err error)
+	disconnect    func()
+}
+
+// A liveComparer compares keys that the source may be writing.
+type liveComparer struct {
 	comparer *comparer
 	catchUp  func(context.Context) error
 
 	mu       sync.Mutex
-	changing map[int][]string // by database, the keys that the source wrote during every attempt to compare them
+	changing map[int][]string // shared with the LiveComparison
 }
 
 // CompareLive is like Compare, for a source that clients are writing to. The source must be one server, which the target replicates.
@@ -43,23 +52,24 @@ func CompareLive(ctx context.Context, o Options, catchUp func(context.Context) e
 	}
 	defer s.close()
 	s.target.learnMembers(ctx)
-	l := &LiveComparison{comparer: &comparer{sides: s, report: report}, catchUp: catchUp, changing: map[int][]string{}}
-	l.Comparison, err = l.comparer.compareAll(ctx, l.visit)
+	l := &liveComparer{comparer: &comparer{sides: s, report: report}, catchUp: catchUp, changing: map[int][]string{}}
+	result := &LiveComparison{changing: l.changing, comparePaused: l.comparePaused, disconnect: s.close}
+	result.Comparison, err = l.comparer.compareAll(ctx, l.visit)
 	if errors.Is(err, errEnoughDifferences) {
-		l.Differences = l.comparer.differing.len()
-		return l, nil
+		result.Differences = l.comparer.differing.len()
+		return result, nil
 	}
-	return l, err
+	return result, err
 }
 
 // pair returns a database of both sides. Unlike in Compare, a database that was empty at the source may have keys by now.
-func (l *LiveComparison) pair(db int) pair {
+func (l *liveComparer) pair(db int) pair {
 	p := l.comparer.pair(l.comparer.masters[0], db)
 	p.live = true
 	return p
 }
 
-func (l *LiveComparison) visit(ctx context.Context, scanned pair, keys []string) error {
+func (l *liveComparer) visit(ctx context.Context, scanned pair, keys []string) error {
 	p := l.pair(scanned.to.number)
 	suspects, err := l.comparer.lastingDifferences(ctx, p, keys, l.catchUp)
 	if err != nil {
@@ -79,7 +89,7 @@ func (l *LiveComparison) visit(ctx context.Context, scanned pair, keys []string)
 }
 
 // confirm compares one key while the source watches it. If the key still differs, confirm records it as different or as changing.
-func (l *LiveComparison) confirm(ctx context.Context, p pair, key string) error {
+func (l *liveComparer) confirm(ctx context.Context, p pair, key string) error {
 	var found []difference
 	var readErr error
 	compared := false
@@ -107,6 +117,18 @@ func (l *LiveComparison) confirm(ctx context.Context, p pair, key string) error 
 	return nil
 }
 
+// comparePaused compares keys while the source has paused its writes, and returns the number of new differences.
+func (l *liveComparer) comparePaused(ctx context.Context, db int, keys []string) (int, error) {
+	c := l.comparer
+	found, err := c.lastingDifferences(ctx, l.pair(db), keys, pauseBeforeReread)
+	if err != nil {
+		return 0, err
+	}
+	before := c.differing.len()
+	c.record(l.pair(db), found)
+	return c.differing.len() - before, nil
+}
+
 func pauseBeforeReread(ctx context.Context) error {
 	sleep(ctx, rereadPause)
 	return context.Cause(ctx)
@@ -123,18 +145,15 @@ func (l *LiveComparison) Changing() (keys int) {
 // CompareChanging compares the keys that Changing counts, and updates Differences. The source must have paused its writes, and the target
 // must have caught up. If ctx ends first, the keys that were not compared are still counted by Changing.
 func (l *LiveComparison) CompareChanging(ctx context.Context) error {
-	c := l.comparer
-	defer c.close()
+	defer l.disconnect()
 	for _, db := range slices.Sorted(maps.Keys(l.changing)) {
 		for len(l.changing[db]) > 0 {
 			keys := l.changing[db][:min(chunkKeys, len(l.changing[db]))]
-			found, err := c.lastingDifferences(ctx, l.pair(db), keys, pauseBeforeReread)
+			differences, err := l.comparePaused(ctx, db, keys)
 			if err != nil {
 				return err
 			}
-			before := c.differing.len()
-			c.record(l.pair(db), found)
-			l.Differences += c.differing.len() - before
+			l.Differences += differences
 			l.changing[db] = l.changing[db][len(keys):]
 		}
 	}
