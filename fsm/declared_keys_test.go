@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/machinetest"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -132,6 +133,21 @@ func (p *keyProbe) create(l *machinetest.Log, spec *command.Spec, group, key str
 	}
 }
 
+// dumpOf returns the reply to DUMP, or an empty string if the key does not exist. Log.Ask would spend most of its time on quoting the bytes.
+func dumpOf(l *machinetest.Log, key string) string {
+	out := bulkSink{Sink: reply.Discard}
+	l.Do(&out, "DUMP", key)
+	return out.text
+}
+
+// A bulkSink keeps only a bulk string.
+type bulkSink struct {
+	reply.Sink
+	text string
+}
+
+func (s *bulkSink) Bulk(b []byte) { s.text = string(b) }
+
 // run runs one invocation, and reports whether it got an answer other than an error.
 func (p *keyProbe) run(spec *command.Spec, args [][]byte) (worked bool) {
 	words := make([]string, len(args))
@@ -159,7 +175,7 @@ func (p *keyProbe) run(spec *command.Spec, args [][]byte) (worked bool) {
 		}
 		p.create(p.all, spec, group, name, members)
 		if others[name] {
-			before[name] = p.all.Ask("DUMP", name)
+			before[name] = dumpOf(p.all, name)
 		} else {
 			p.create(p.declared, spec, group, name, members)
 		}
@@ -173,7 +189,7 @@ func (p *keyProbe) run(spec *command.Spec, args [][]byte) (worked bool) {
 		p.t.Errorf("%q declares %q, and answers %.80q, or %.80q without the other keys", args, keys, with, without)
 	}
 	for name := range others {
-		if p.all.Ask("DUMP", name) != before[name] || strings.TrimSpace(p.declared.Ask("EXISTS", name)) != ":0" {
+		if dumpOf(p.all, name) != before[name] || strings.TrimSpace(p.declared.Ask("EXISTS", name)) != ":0" {
 			p.t.Errorf("%q declares %q, and changes %q", args, keys, name)
 		}
 	}
@@ -198,7 +214,7 @@ func TestHandlersUseOnlyDeclaredKeys(t *testing.T) {
 		}
 		tries, worked := 40, spec.Group == "scripting" // each command of a script has its own keys
 		if spec.Keys[len(spec.Keys)-1].Begin.Kind != command.BeginIndex {
-			tries = 1000 // keywords say where the keys are
+			tries = testsize.Of(300, 1000) // keywords say where the keys are
 		}
 		for try := 0; try < tries || !worked && try < 50*tries; try++ {
 			args := p.rearrange(spec, p.invoke(spec))

@@ -19,7 +19,7 @@ import (
 
 var (
 	twinsSeed = flag.Uint64("twins.seed", 0, "first seed of TestTwins; 0 means 1, or a random seed in the nightly run")
-	twinsRuns = flag.Uint64("twins.runs", testsize.Of[uint64](4, 300), "number of seeds in TestTwins")
+	twinsRuns = flag.Uint64("twins.runs", testsize.Of[uint64](2, 300), "number of seeds in TestTwins")
 )
 
 // TestTwins applies random entries to two groups while slots move between them. The three copies of a group differ in everything that

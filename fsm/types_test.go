@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/components"
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
 	"github.com/redraftdb/redraft/fsm/internal/machinetest"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -49,11 +50,27 @@ func TestTypes(t *testing.T) {
 			for name, check := range checks {
 				t.Run(name, func(t *testing.T) {
 					for _, file := range files {
-						machinetest.RunTranscript(t, file, check)
+						machinetest.RunTranscript(t, file, sampled(check))
 					}
 				})
 			}
 		})
+	}
+}
+
+// sampled returns a Runner for one transcript. In the short form, it calls check only for the first two uses of each command and for every
+// fifth use, and just runs the others.
+func sampled(check machinetest.Runner) machinetest.Runner {
+	every := testsize.Of(5, 1)
+	uses := map[string]int{}
+	return func(l *machinetest.Log, out *reply.Recorder, words []string) {
+		name := strings.ToLower(words[0])
+		uses[name]++
+		if uses[name] <= 2 || uses[name]%every == 0 {
+			check(l, out, words)
+			return
+		}
+		l.Do(out, words...)
 	}
 }
 

@@ -77,7 +77,7 @@ func TestLargeWorkIsCounted(t *testing.T) {
 		dearer = 6       // how much longer than the average a unit of work may take
 		slack  = 400_000 // ns, for other load on the machine
 	)
-	tries := testsize.Of(3, 10)
+	tries := testsize.Of(2, 10)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer debug.SetGCPercent(debug.SetGCPercent(200))
