@@ -167,6 +167,10 @@ type Options struct {
 	ClientAddrOf func(id string) string
 	// InitialItems returns the first items in the log of a new cluster. It may be nil.
 	InitialItems func() [][]byte
+	// Preface returns an item that this node, as the leader of a group, puts before the proposals of the entry that it is about to send, or
+	// nil. That item is applied even if the entry ends early. continues is false if the previous result for the group may not be in the log, or if
+	// another node may have led since. Preface must not wait, and the item must be shorter than 7 MiB. It may be nil.
+	Preface func(group int, continues bool) (item []byte)
 	// LevelItem returns an item that raises the feature level. nil: the level is never raised.
 	LevelItem func(level uint64) []byte
 	// MaxFeatureLevel limits the feature level that this node says it knows, and so the level of its cluster. 0 means no limit.
@@ -294,6 +298,9 @@ func (o *Options) setDefaultFuncs() {
 	}
 	if o.InitialItems == nil {
 		o.InitialItems = func() [][]byte { return nil }
+	}
+	if o.Preface == nil {
+		o.Preface = func(int, bool) []byte { return nil }
 	}
 	if o.ChooseFirstData == nil {
 		o.ChooseFirstData = func(Start) (*FirstData, error) { return nil, nil }

@@ -287,6 +287,7 @@ func (g *group) wireProposer() {
 		ElectionTimeout: g.options.ElectionTimeout,
 		RefuseInDoubt:   seeded.Bug == seeded.Definite,
 	})
+	g.proposer.SetPreface(func(continues bool) []byte { return g.options.Preface(int(g.number), continues) })
 }
 
 // wireUndo creates the components that make applied entries available to archives and to other processes.

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/redraftdb/redraft/fsm/internal/admission"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/components/messages"
 	"github.com/redraftdb/redraft/fsm/internal/components/tracking"
@@ -21,6 +22,14 @@ type Audience = messages.Audience
 
 // SetAudience sets the functions that count and disconnect subscribers.
 func (m *Machine) SetAudience(a Audience) { messages.Of(m.core()).SetAudience(a) }
+
+// A Census reports how many subscribers channels and patterns have. PUBLISH answers with these numbers in a script, and with a token.
+type Census = messages.Census
+
+// MayCountSubscribers reports whether an item may use the numbers of a Census. It takes no lock.
+func (m *Machine) MayCountSubscribers(item []byte) bool {
+	return admission.MayCountSubscribers(m.core(), item)
+}
 
 // TellAfter suppresses the publications and keyspace events of all entries up to and including index. It is for entries that were already
 // in the log when the node started.

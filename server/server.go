@@ -233,6 +233,9 @@ func KeepChanges(s *Server, dir, clusterID string) {
 	s.families.changes.Open(s.options.Disk, dir, clusterID)
 }
 
+// Preface returns the function for cluster.Options.Preface. Without it, PUBLISH finds no subscribers in scripts.
+func Preface(s *Server) func(group int, continues bool) (item []byte) { return s.groups.Preface }
+
 // Attach gives the server its cluster, and ends the loading state. The Machine must have the data from this node's disk.
 func (s *Server) Attach(c Cluster) {
 	st := c.Status(core.RootGroup)

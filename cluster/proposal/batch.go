@@ -40,6 +40,8 @@ type Batch struct {
 	leadership *Leadership
 	sources    []entry.Source // the requests of other nodes among the proposals
 
+	prefaces int // the number of items that the entry has before those of the batch: 0 or 1
+
 	fewArrivals [4]time.Duration // the first storage of arrivals
 
 	// othersQueued is the number of proposals in the queue just before the sessions learned the outcome. A later count could include their
@@ -73,8 +75,13 @@ func newBatch(l *Leadership) *Batch {
 	return b
 }
 
-// Sinks returns the sink of each item, nil where no session waits. Only the applier may call it, between Take and Finish.
-func (b *Batch) Sinks() []any { return b.sinks }
+// Sinks returns the sink of each item of the entry, nil where no session waits. Only the applier may call it, between Take and Finish.
+func (b *Batch) Sinks() []any {
+	if b.prefaces > 0 {
+		return append(make([]any, b.prefaces, b.prefaces+len(b.sinks)), b.sinks...)
+	}
+	return b.sinks
+}
 
 // Created returns when the first proposal was added.
 func (b *Batch) Created() time.Time { return b.created }
@@ -107,6 +114,7 @@ func (b *Batch) end(i int) int {
 // appendTimes appends the times of the proposals to dst. stamp is the reading from which the entry has its timestamp.
 func (b *Batch) appendTimes(dst entry.Times, stamp *Reading) entry.Times {
 	created := stamp.Fraction - stamp.At.Sub(b.created)
+	dst = dst.Append(b.prefaces, created)
 	for i, start := range b.starts {
 		dst = dst.Append(b.end(i)-start, created+b.arrivals[i])
 	}

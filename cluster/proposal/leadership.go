@@ -17,6 +17,7 @@ type Leadership struct {
 	clocks    Clocks
 	electedAt time.Time
 	firstSent atomic.Bool // the first entry of the term has been sent
+	prefaced  atomic.Bool // a preface has been asked for, and none is known to be lost; see Proposer.SetPreface
 
 	ready     chan struct{} // closed when the term is known, or the leadership has ended
 	ended     chan struct{}

@@ -99,6 +99,7 @@ type Proposer struct {
 	requests    Requests
 	wake        chan struct{}
 	times       entry.Times // a buffer that only Run uses
+	preface     func(continues bool) (item []byte)
 
 	mu            sync.Mutex
 	queue         []*Batch // not sent yet, in order

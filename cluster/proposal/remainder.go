@@ -26,6 +26,7 @@ func (p *Proposer) Finish(b *Batch, index, term uint64, applied int) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	applied = max(0, applied-b.prefaces)
 	b.applied, b.remainderEnd = applied, applied
 	if applied < len(b.items) {
 		next, atBoundary := slices.BinarySearch(b.starts, applied)

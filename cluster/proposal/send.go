@@ -37,6 +37,7 @@ func (p *Proposer) send(b *Batch, l *Leadership, awaiting *sync.WaitGroup) {
 
 // apply encodes the entry of a batch, and hands it to Raft.
 func (p *Proposer) apply(b *Batch, l *Leadership) raft.ApplyFuture {
+	items, sources := p.withPreface(b, l)
 	head := entry.Head{
 		Origin:      p.origin,
 		Incarnation: p.incarnation,
@@ -46,13 +47,13 @@ func (p *Proposer) apply(b *Batch, l *Leadership) raft.ApplyFuture {
 	}
 	if p.group.NamesTerms() {
 		head.Term = l.Term()
-		head.Sources = b.sources
+		head.Sources = sources
 	}
 	if p.group.TimesItems() {
 		p.times = b.appendTimes(p.times[:0], l.last.Load())
 		head.Times = p.times
 	}
-	data := entry.Append(make([]byte, 0, entry.Size(head, b.items)), head, b.items)
+	data := entry.Append(make([]byte, 0, entry.Size(head, items)), head, items)
 	p.space.Proposed(len(data))
 	return p.group.Apply(data, enqueueTimeout)
 }
@@ -75,6 +76,9 @@ func (p *Proposer) beginTerm(b *Batch, l *Leadership) bool {
 // has already decided the outcome.
 func (p *Proposer) await(b *Batch, future raft.ApplyFuture) {
 	err := future.Error()
+	if err != nil && b.prefaces > 0 {
+		b.leadership.prefaced.Store(false)
+	}
 	switch {
 	case err == nil: // either applied, or dropped by an applier that has stopped
 		p.finish(b, &UnknownError{ErrStopping})

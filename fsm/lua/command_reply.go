@@ -29,7 +29,11 @@ type commandReply struct {
 	countRest bool  // see Limits.CountRest
 	large     bool  // see Limits.Large
 	stepsLeft int64 // steps that the script had left when it called the command
+	ignored   bool  // see IsIgnored
 }
+
+// IsIgnored reports whether the script discards the reply, unless that is an error.
+func (s *commandReply) IsIgnored() bool { return s.ignored }
 
 var _ CommandReply = (*commandReply)(nil)
 

@@ -103,7 +103,8 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 // runCommand lets the Host run a command, and counts the cost. It returns the reply, and whether that is an error.
 func (e *Engine) runCommand(L *lua.LState, words [][]byte) (result lua.LValue, failed bool) {
 	e.reply = commandReply{protocol: e.protocol, dialect: e.dialect, result: lua.LNil, maxCost: e.memory, stepsLeft: e.steps,
-		countAll: e.limits.CountAll, countRest: e.limits.CountRest, large: e.limits.Large, open: e.reply.open[:0]}
+		countAll: e.limits.CountAll, countRest: e.limits.CountRest, large: e.limits.Large, open: e.reply.open[:0],
+		ignored: threadOf(L).inside.CurrentFrame.NRet == 0}
 	if e.limits.Large { // the memory counted so far may be garbage, so allow up to the whole limit
 		e.reply.maxCost = e.limits.Memory
 	}

@@ -98,6 +98,7 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	if c.Discovery != nil {
 		c.Discovery.ChooseFirstData = loader.ChooseAsFounder
 	}
+	c.Preface = server.Preface(in.server)
 	c.MayRemove = in.server.CheckRemove
 	c.IsStandby = in.server.IsStandby
 	c.FirstWait = max(0, cmp.Or(given.Testing.FirstWait, firstWait(c.HeartbeatTimeout)))

@@ -33,6 +33,12 @@ func NeedsLimit(m *machine.Machine, item []byte) bool {
 	return m.HasLevel(call.LevelProduction) && (writesModuleValue || search.Of(m).MayGrow(spec))
 }
 
+// MayCountSubscribers reports whether an item may have a PUBLISH whose reply must be the same on all nodes. NeedsLimit is true for all such items.
+func MayCountSubscribers(m *machine.Machine, item []byte) bool {
+	spec, found := m.Commands().Lookup([][]byte{logitem.Name(item)})
+	return found == command.Found && machine.ItemHooksOf(spec).CarriesShortage
+}
+
 // AdmitShort returns what to propose in place of item while the leader is out of memory or, if disksFull is set, out of disk space.
 // It returns nil if the item must be refused. machine.Machine.CheckItem must have accepted the item.
 func AdmitShort(m *machine.Machine, item []byte, disksFull bool) []byte {

@@ -32,6 +32,7 @@ type groupMessages struct {
 	covered atomic.Uint64 // the value of Set.Delivered at the start of the last successful AwaitMessages
 	ledUpTo atomic.Uint64 // see watchLeadership
 	contact contact
+	census  census
 	entry   entryMessages
 	backlog *remote.Backlog // nil for group 0
 	cursor  *remote.Cursor  // nil until startMessages
@@ -57,6 +58,7 @@ func (g *Copy) connectMessages() {
 	g.passing.wake = make(chan struct{}, 1)
 	g.source = new(messageSource)
 	g.contact.copy = g
+	g.census.tally = g.node.Peers.NewTally()
 	if g.Number != core.RootGroup {
 		g.backlog = remote.NewBacklog(backlogCopy{g})
 		g.Machine.ObserveAccess(g.usersChanged)

@@ -68,6 +68,7 @@ func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, 
 			continue
 		}
 		if g.Machine.NeedsLimit(items[i]) {
+			g.noteAdmitted(items[i])
 			item = fsm.LimitedWithTokens(item, limit, tokenLimit, problem)
 		}
 		taken = append(taken, item)

@@ -43,7 +43,7 @@ func (e *Exchange) ask(ctx context.Context, c Cluster, p *peer) {
 	for failed := false; ctx.Err() == nil; {
 		a, err := e.send(ctx, c, p.id, q)
 		if err == nil {
-			listing, err = p.hear(a, listing)
+			listing, err = e.hear(p, a, listing)
 		}
 		switch {
 		case err == nil:
@@ -55,6 +55,7 @@ func (e *Exchange) ask(ctx context.Context, c Cluster, p *peer) {
 		default:
 			previous := p.heard.Swap(nil)
 			if previous != nil {
+				e.tallies.changeAll()
 				e.log.Debug("the subscribers of a node are not counted any more", "node", p.id, "reason", err)
 			}
 			p.told.down()
@@ -77,9 +78,9 @@ func (e *Exchange) send(ctx context.Context, c Cluster, id string, q request) (*
 	return a, a.decode(body)
 }
 
-// hear updates the copy of the node's subscriptions with an answer. listing is the full listing of topics that is being collected, or nil.
+// hear updates the copy of a node's subscriptions with an answer. listing is the full listing of topics that is being collected, or nil.
 // hear returns the listing while it is still incomplete, and nil otherwise.
-func (p *peer) hear(a *answer, listing *subscriptions) (*subscriptions, error) {
+func (e *Exchange) hear(p *peer, a *answer, listing *subscriptions) (*subscriptions, error) {
 	if a.first {
 		listing = newSubscriptions()
 	}
@@ -89,6 +90,9 @@ func (p *peer) hear(a *answer, listing *subscriptions) (*subscriptions, error) {
 			return nil, errNoCopy
 		}
 		s.set(a.topics)
+		for _, c := range a.topics {
+			e.tallies.change(c.topic)
+		}
 		return nil, nil
 	}
 	listing.set(a.topics)
@@ -96,6 +100,7 @@ func (p *peer) hear(a *answer, listing *subscriptions) (*subscriptions, error) {
 		return listing, nil
 	}
 	p.heard.Store(listing)
+	e.tallies.changeAll()
 	return nil, nil
 }
 

@@ -50,6 +50,7 @@ type Exchange struct {
 	peers   atomic.Pointer[[]*peer] // the other nodes; only Run changes the list
 	listed  chan struct{}           // closed when Run has filled in peers for the first time
 	refresh chan struct{}           // capacity 1; makes Run update peers immediately
+	tallies tallies
 }
 
 // peer is another node.
@@ -65,7 +66,9 @@ type peer struct {
 func New(hub *pubsub.Hub, log *slog.Logger) *Exchange {
 	e := &Exchange{hub: hub, log: log, run: rand.Uint64(), listed: make(chan struct{}), refresh: make(chan struct{}, 1)}
 	e.peers.Store(new([]*peer))
+	e.tallies.active = map[*Tally]struct{}{}
 	hub.OnChange = func(kind pubsub.Kind, name string) {
+		e.tallies.change(topic{kind, name})
 		for _, p := range *e.peers.Load() {
 			p.told.change(topic{kind, name})
 		}
@@ -104,6 +107,7 @@ func (e *Exchange) list(ids []string) (added []*peer) {
 	for _, p := range *e.peers.Load() {
 		if !slices.Contains(ids, p.id) {
 			p.end()
+			defer e.tallies.changeAll() // when the node is no longer listed
 		}
 	}
 	for _, id := range ids {

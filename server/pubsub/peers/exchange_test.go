@@ -356,7 +356,7 @@ func BenchmarkReceivers(b *testing.B) {
 				for i := range topics {
 					a.topics = append(a.topics, count{topic{pubsub.Channel, fmt.Sprint("channel", i)}, 1})
 				}
-				_, _ = p.hear(a, nil)
+				_, _ = new(Exchange).hear(p, a, nil)
 			}
 			m := fsm.Publication{Channel: []byte("channel7")}
 			for b.Loop() {

@@ -10,7 +10,7 @@ import (
 func pubsubCommands() []*command.Spec {
 	const (
 		flags   = command.PubSub | command.Loading | command.Stale | command.Fast | command.MayReplicate
-		differs = "Subscribers on all nodes get the message, and are counted in the reply; in a script or with RAFT ONCE the reply is 0. " +
+		differs = "Subscribers on all nodes get the message, and are counted in the reply. " +
 			"It is handled like a write: it needs a leader, and replica-writes says what a follower does with it."
 	)
 	channel := command.ChannelSpec{Flags: command.ChannelPublish, First: 1, Last: 1}
@@ -42,21 +42,31 @@ func spublishCommand(ctx *machine.Context) {
 	call.OnlySince70(&ctx.Context)
 }
 
-// publish answers with the number of subscribers that receive the message. In a script it answers with 0, because a script must have
-// the same result on all nodes, and each node knows only approximately how many subscribers the others have. The same goes
-// for a command with a RAFT ONCE token.
+// publish answers with the number of subscribers that receive the message. Usually only the node that answers counts them. But in a script, and
+// with a RAFT ONCE token, all nodes must have the same reply, so they take it from the census.
 func publish(ctx *machine.Context, shard bool) {
 	if ctx.State.Level >= call.LevelAllWork {
 		countPublication(ctx)
 	}
-	_, hasToken := ctx.Out.(machine.Keeper)
-	sameEverywhere := ctx.Scripted || hasToken
-	p := Publication{Channel: ctx.Args[1], Message: ctx.Args[2], Shard: shard, Counted: !sameEverywhere && ctx.Out != reply.Discard}
-	receivers := Of(ctx.Machine).announce(p)
-	if sameEverywhere {
-		receivers = 0
+	ms := Of(ctx.Machine)
+	p := Publication{Channel: ctx.Args[1], Message: ctx.Args[2], Shard: shard}
+	if _, hasToken := ctx.Out.(machine.Keeper); !ctx.Scripted && !hasToken {
+		p.Counted = ctx.Out != reply.Discard
+		ctx.Out.Int(int64(ms.announce(p)))
+		return
 	}
+	receivers := 0
+	if out, ok := ctx.Out.(ignorable); ctx.State.Level >= call.LevelDefaults && !(ok && out.IsIgnored()) {
+		receivers = ms.count(ctx, &p)
+	}
+	ms.announce(p)
 	ctx.Out.Int(int64(receivers))
+}
+
+// An ignorable is a sink for the reply to a script's command.
+type ignorable interface {
+	// IsIgnored reports whether the script discards the reply.
+	IsIgnored() bool
 }
 
 // countPublication counts a message toward publicationsPerEntry.

@@ -1,10 +1,13 @@
 // Package messages passes the messages of PUBLISH and SPUBLISH, and keyspace events, to a node's subscribers.
 //
 // A message changes no key. It goes through the log so that it reaches the subscribers of every node, and so that a node delivers it only
-// after applying the writes that precede it. Subscriptions belong to a node, and package server keeps them.
+// after applying the writes that precede it. Subscriptions belong to a node, and package server keeps them. Only their numbers are
+// replicated (census.go).
 package messages
 
 import (
+	"slices"
+
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
@@ -18,8 +21,9 @@ const ParamEvents = "notify-keyspace-events"
 func Component() machine.Component {
 	return machine.Component{
 		Name:       "messages",
-		Commands:   func() []*command.Spec { return append(pubsubCommands(), passedOnCommands()...) },
+		Commands:   func() []*command.Spec { return slices.Concat(pubsubCommands(), passedOnCommands(), censusCommands()) },
 		Parameters: parameters,
+		Section:    section(),
 		Attach: func(m *machine.Machine) machine.Instance {
 			ms := &Messages{machine: m}
 			ms.held.messages = ms
@@ -59,6 +63,7 @@ type Messages struct {
 	observer machine.Observer // the result of chooseObserver
 	audience Audience
 	held     held
+	kept     *Counts // see KeepCounts
 }
 
 // Of returns m's Messages component.

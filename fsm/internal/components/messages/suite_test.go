@@ -15,6 +15,10 @@ func TestSuite(t *testing.T) {
 		l.Do("SET key value")
 		l.Do("PUBLISH channel message")
 		l.Do("SPUBLISH channel message")
+		census := messages.Census{Replaces: true}
+		census.AddChannel("channel", false, 2)
+		census.AddPattern("c*", 3)
+		l.Apply(census.Item())
 		l.Apply(messages.PassOn(messages.Publication{Channel: []byte("channel"), Message: []byte("message"), From: 1, Index: 7}))
 	})
 }

@@ -53,7 +53,7 @@ type Frame struct {
 	LocalBase int // index of register 0 in the registry
 	_         int // returnBase
 	NArgs     int
-	_         int // nret
+	NRet      int // the number of results that the caller takes, or lua.MultRet
 	_         int // tailCalls
 }
 

@@ -49,6 +49,17 @@ func (c *counts) expect(at int, want string, words ...string) {
 	}
 }
 
+// publishing returns one of the commands that publish a message, and return the number of receivers.
+func publishing(way int, command, channel string) []string {
+	switch way % 3 {
+	case 1:
+		return []string{"EVAL", "return redis.call(ARGV[1], KEYS[1], 'm')", "1", channel, command}
+	case 2:
+		return []string{"RAFT", "ONCE", fmt.Sprint(rand.Uint64()), command, channel, "m"}
+	}
+	return []string{command, channel, "m"}
+}
+
 // TestSubscribersOfAllNodesCount: right after a client has subscribed or unsubscribed at one node, PUBLISH and PUBSUB at any node must
 // count correctly, even after a leader change.
 func TestSubscribersOfAllNodesCount(t *testing.T) {
@@ -66,12 +77,12 @@ func testSubscribersOfAllNodesCount(t *harness.T) {
 		for at := range 3 {
 			c.change(subscribers[(round+at)%3], "SUBSCRIBE", channel)
 			c.expect(round/3, fmt.Sprintf("*2\n  %q\n  :%d\n", channel, at+1), "PUBSUB", "NUMSUB", channel)
-			c.expect(round/9, fmt.Sprintf(":%d\n", at+1), "PUBLISH", channel, "m")
+			c.expect(round/9, fmt.Sprintf(":%d\n", at+1), publishing(round+at, "PUBLISH", channel)...)
 		}
 		for _, s := range subscribers {
 			c.change(s, "UNSUBSCRIBE", channel)
 		}
-		c.expect(round, ":0\n", "PUBLISH", channel, "m")
+		c.expect(round, ":0\n", publishing(round/3, "PUBLISH", channel)...)
 		if round%100 == 50 {
 			c.nodes[harness.Leader(t, c.nodes)].Must("RAFT", "TRANSFER")
 		}
@@ -81,10 +92,41 @@ func testSubscribersOfAllNodesCount(t *harness.T) {
 	c.change(subscribers[2], "SSUBSCRIBE", "s")
 	for i := range c.nodes {
 		c.expect(i, ":1\n", "PUBSUB", "NUMPAT")
-		c.expect(i, ":2\n", "PUBLISH", "news", "m")
-		c.expect(i, ":1\n", "SPUBLISH", "s", "m")
+		for way := range 3 {
+			c.expect(i, ":2\n", publishing(way, "PUBLISH", "news")...)
+			c.expect(i, ":1\n", publishing(way, "SPUBLISH", "s")...)
+		}
 		c.expect(i, "*1\n  \"s\"\n", "PUBSUB", "SHARDCHANNELS")
 	}
+}
+
+// TestScriptsCountInEveryGroup: the scripts of a sharded cluster count the subscribers, until the node of a subscriber fails.
+func TestScriptsCountInEveryGroup(t *testing.T) { harness.Simulated(t, testScriptsCountInEveryGroup) }
+
+func testScriptsCountInEveryGroup(t *harness.T) {
+	c := t.StartSpread(3)
+	awaitCounting(t, c.Nodes)
+	var keys []string
+	for _, p := range c.Nodes {
+		keys = append(keys, c.KeyAt(p, "key"))
+	}
+	expect := func(want int) error {
+		for _, keys := range [][]string{keys[:1], keys[1:2], keys[2:], keys} {
+			words := append([]string{"EVAL", "return redis.call('PUBLISH', 'news', 'm')", strconv.Itoa(len(keys))}, keys...)
+			if got, err := c.Nodes[0].Ask(words...); err != nil || harness.AsText(got) != strconv.Itoa(want) {
+				return fmt.Errorf("%q: got %v and the error %v, want %d", words, got, err, want)
+			}
+		}
+		return nil
+	}
+	for i, p := range c.Nodes {
+		t.DialWire(p.Addr, 3).Do("SUBSCRIBE", "news")
+		if err := expect(i + 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Nodes[2].Kill()
+	redistest.Eventually(t, "the subscriber not to count", func() error { return expect(2) })
 }
 
 // TestCountsRandom sends random commands about subscriptions to clients of all nodes, and to a redis-server. PUBLISH and PUBSUB must

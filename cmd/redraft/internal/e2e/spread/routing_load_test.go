@@ -131,7 +131,7 @@ func (w *workload) publish(r relayCase, at, from *harness.Node, tag string) {
 	w.repeat("subscriber at "+at.Name, func(n int) error {
 		v := strconv.Itoa(n)
 		if err := writes.Check("MULTI", "OK", "SET @note "+v, "QUEUED", "PUBLISH @c m"+v, "QUEUED", "EXEC", "[OK 1]",
-			"EVAL return_redis.call('PUBLISH',KEYS[1],ARGV[1]) 1 @c e"+v, "0", "SPUBLISH @s s"+v, "1"); err != nil { // scripts do not count
+			"EVAL return_redis.call('PUBLISH',KEYS[1],ARGV[1]) 1 @c e"+v, "1", "SPUBLISH @s s"+v, "1"); err != nil {
 			return err
 		}
 		got := hears.Reply()
