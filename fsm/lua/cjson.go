@@ -30,8 +30,7 @@ func (s *jsonSettings) defaults() {
 	}
 }
 
-// openJSON returns the cjson library. Its settings are reset before each run, because a change that outlived a script would not reach the
-// other nodes.
+// openJSON returns the cjson library. Its settings are reset before each run (cjson_setup.go).
 func openJSON(e *Engine) *lua.LTable { return e.newJSON(&e.json, e.opaque()) }
 
 // newJSON returns an instance of cjson with the settings s. null represents JSON's null, since tables cannot contain nil. The instances

@@ -257,6 +257,9 @@ func (e *Engine) beginCall(c *Call) (keys, args *lua.LTable) {
 // execute calls a function and writes the reply.
 func (e *Engine) execute(fn *lua.LFunction, name string, out reply.Sink, args ...lua.LValue) Outcome {
 	failed := e.invoke(fn, args...)
+	if failed == nil {
+		e.checkSetup(fn)
+	}
 	return e.answer(failed, name, out)
 }
 

@@ -7,6 +7,9 @@ const (
 	errTooLong  = "Script stopped: it has executed lua-max-steps instructions"
 	errTooLarge = "Script stopped: it has allocated lua-max-memory bytes"
 
+	errOnlySettings = "Script stopped: it only changes settings of cjson, which do not outlast it. Set them in each script or function " +
+		"that needs them"
+
 	errNoArguments = "Please specify at least one argument for this redis lib call"
 	errArguments   = "Lua redis lib command arguments must be strings or integers"
 	errOutside     = " can only be called inside a script invocation"

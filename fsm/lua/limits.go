@@ -44,7 +44,7 @@ type Limits struct {
 	Edition Edition
 
 	// Stateless makes a function fail if it keeps state in the variables of its library, starting at feature level 13 (stateless.go).
-	// Without it, that state is silently reset. It requires Large.
+	// So does a script that only changes settings of cjson. Without Stateless, that state is silently reset. It requires Large.
 	Stateless bool
 
 	// Spent is the part of the configured step limit that was used up before the run, and is not in Steps. It only appears in errors.

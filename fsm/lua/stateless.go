@@ -36,6 +36,7 @@ func (e *Engine) callStateless(inst *instance, name string, c *Call, keys, args 
 	e.recording.begin(e.limits.Memory / 4)
 	failed := e.invokeWatched(inst.callbacks[name], keys, args)
 	if failed == nil {
+		e.checkSetup(inst.callbacks[name])
 		failed = e.checkChanges(inst, name, c)
 	}
 	return e.answer(failed, name, out)
@@ -89,7 +90,9 @@ func (e *Engine) runAgain(fn *lua.LFunction, c *Call, changes []change, suspect 
 	}
 
 	e.main.SetTop(0)
+	settings := e.json // a function may set them only once, and remember that in a variable
 	e.resetSettings()
+	e.json = settings
 	e.random.begin(c.Seed)
 	e.recording.replay(problem)
 	keys := e.arrayOf(new(vm.Reusable), c.Keys) // a variable may still hold the tables of the first run

@@ -108,6 +108,7 @@ func TestStateFails(t *testing.T) {
 		"setter":                 {locals: "local v", f: "v = args[1]", g: "return v"},
 		"setter of a key":        {locals: "local v = {}", f: "v[args[1]] = 1", g: "local r = {} for k in pairs(v) do r[#r+1] = k end return r"},
 		"setter of a field":      {locals: "local v = {limit = 1}", f: "v.limit = args[1]", g: "return {limit = v.limit}"},
+		"with a setting":         {locals: "local v = {}", f: "v.x = cjson.encode(1/3) cjson.encode_number_precision(3) return v.x"},
 		"with an iterator":       {locals: "local v, words = 0, ('a'):gmatch('.')", f: "v = v + 1 return type(words)"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -124,6 +125,32 @@ func TestStateFails(t *testing.T) {
 	c := variableCase{locals: "local words = ('a b'):gmatch('%a')", f: "return words()"}
 	if got, _ := c.callEverywhere(t, e, c.load(t)); got != "-ERR "+errKeepsIterator+"\n" {
 		t.Errorf("an iterator: got %s", got)
+	}
+}
+
+// TestSetupOfJSONFails: a script or function fails if it changes settings of cjson for others.
+func TestSetupOfJSONFails(t *testing.T) {
+	t.Parallel()
+	const setup, want = "cjson.encode_number_precision(3) return 1", "-ERR " + errOnlySettings + "\n"
+	e := NewEngine()
+	for _, c := range []variableCase{
+		{f: setup, g: "return cjson.encode(1/3)"},
+		{locals: "local done", f: "done = true " + setup},
+	} {
+		if got, _ := c.callEverywhere(t, e, c.load(t)); got != want {
+			t.Errorf("%s: got %s", c.f, got)
+		}
+	}
+	script, err := CompileFor([]byte(setup), stateless(), func(int64) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for limits, want := range map[Limits]string{stateless(): want, levelEight(): ":1\n"} {
+		var out reply.Recorder
+		e.Run(script, Call{Host: &storeHost{}, Limits: limits}, &out)
+		if out.String() != want {
+			t.Errorf("a script: got %s, want %s", out.String(), want)
+		}
 	}
 }
 
@@ -155,9 +182,15 @@ func TestScratchAndCachesWork(t *testing.T) {
 		"changed reply": {locals: "local t = {}", f: "t.list = redis.call('LRANGE', 'l') return table.remove(t.list)"},
 		"caught error":  {locals: "local t = {}", f: "t.ok, t.why = pcall(redis.call, 'FAIL') return t.why"},
 		"own error":     {locals: "local n = 0", f: "n = n + 1 error('mine')"},
-		"settings": {locals: "local t = {}", f: "t.x = {math.random(1e6), tostring({}), cjson.encode_max_depth(), 0/0} " +
-			"cjson.encode_max_depth(5) redis.log(redis.LOG_NOTICE, 'once') return t.x"},
-		"unused iterator": {locals: "local words = ('a'):gmatch('.')", f: "return type(words)"},
+		"settings": {locals: "local t = {}", f: "t.x = {math.random(1e6), tostring({}), 0/0} " +
+			"redis.log(redis.LOG_NOTICE, 'once') return t.x"},
+		"lazy settings": {locals: "local ready", f: "if not ready then ready = true cjson.encode_number_precision(3) end " +
+			"return cjson.encode(1/3)"},
+		"unused settings": {locals: "local M = {json = function(v) return cjson.encode(v) end}",
+			f: "cjson.encode_number_precision(3) if args[2] then return M.json(1) end return 0"},
+		"settings of a prelude": {f: "cjson.encode_sparse_array(true) return redis.call('GET', 'k')"},
+		"restored settings":     {f: "cjson.encode_max_depth(5) cjson.encode_keep_buffer(false) return cjson.encode_max_depth(1000)"},
+		"unused iterator":       {locals: "local words = ('a'):gmatch('.')", f: "return type(words)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := c.load(t)
