@@ -18,6 +18,21 @@ func (db *Database) LinksAt(ref Ref) []string {
 	return nil
 }
 
+// OnUnlink sets the function that is called with each key that a value names when the value is deleted, replaced or moved. f may be nil.
+func (db *Database) OnUnlink(f func(key string)) { db.onUnlink = f }
+
+// reportUnlinked must be called before the key at ref loses its value v.
+func (db *Database) reportUnlinked(ref Ref, v any) {
+	if db.onUnlink == nil || ref.Type() != TypeModule {
+		return
+	}
+	if linked, ok := v.(module.Linked); ok {
+		for _, key := range linked.Links() {
+			db.onUnlink(key)
+		}
+	}
+}
+
 // LinksTo reports whether the value of the key from names the key to.
 func (db *Database) LinksTo(from, to string) bool {
 	ref, _ := db.Find([]byte(from))

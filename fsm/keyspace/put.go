@@ -137,6 +137,7 @@ func (db *Database) dispose(ref Ref) {
 	db.producers.drop(ref.position, ref.cell)
 	if ref.has(flagObject) {
 		n := ref.object()
+		db.reportUnlinked(ref, db.objects.items[n].value)
 		if l, ok := db.objects.items[n].value.(value.Large); ok && ref.Type() != TypeString {
 			db.FreeLater(l)
 		}
@@ -152,6 +153,7 @@ func (db *Database) takeObject(ref Ref) any {
 	n := ref.object()
 	v := db.objects.items[n].value
 	if db.mem.Private(ref.born()) {
+		db.reportUnlinked(ref, v) // dispose will not find the value
 		db.objects.items[n].value = nil
 		return v
 	}

@@ -105,10 +105,12 @@ func (db *Database) Commit() {
 	db.endSavepoint(wasCopying)
 }
 
-// Rollback closes the savepoint, and restores all keys. Its time is proportional to the changes. It reports no keys to OnAdd.
+// Rollback closes the savepoint, and restores all keys. Its time is proportional to the changes. It reports no keys to OnAdd or OnUnlink.
 func (db *Database) Rollback() {
 	s := &db.savepoint
 	wasCopying := !db.mem.Journaling()
+	onAdd, onUnlink := db.onAdd, db.onUnlink
+	db.onAdd, db.onUnlink = nil, nil
 	records := firstOfEachKey(s.records)
 	for _, p := range s.added {
 		db.deleteAdded(p)
@@ -122,12 +124,10 @@ func (db *Database) Rollback() {
 	db.lazyFree = s.lazyFree
 	db.mem.Rollback(db.objects.release) // the saved bytes stay valid until the next savepoint
 
-	onAdd := db.onAdd
-	db.onAdd = nil
 	for i := range records {
 		db.restore(&records[i])
 	}
-	db.onAdd = onAdd
+	db.onAdd, db.onUnlink = onAdd, onUnlink
 	if !s.hadSlots {
 		db.slots = nil
 	}

@@ -19,3 +19,20 @@ func (t *Tracking) keyAndLinksChanged(c machine.KeyChange) {
 		t.keyChanged(c)
 	}
 }
+
+// watchLinks makes the databases report the links of the values that they drop, because keyAndLinksChanged comes too late for those.
+func (t *Tracking) watchLinks() {
+	if t.tracker == nil {
+		return
+	}
+	for _, db := range t.machine.State().Databases {
+		db.OnUnlink(t.unlinked)
+	}
+}
+
+// keyUnlinked reports a change of a key that a dropped value has named.
+func (t *Tracking) keyUnlinked(key string) {
+	if t.tracker != nil {
+		t.changed(t.machine.Entry().Author, []byte(key))
+	}
+}

@@ -17,6 +17,7 @@ func Component() machine.Component {
 		Attach: func(m *machine.Machine) machine.Instance {
 			t := &Tracking{machine: m}
 			t.held.tracking = t
+			t.unlinked = t.keyUnlinked
 			return t
 		},
 	}
@@ -45,6 +46,8 @@ type Tracking struct {
 	machine *machine.Machine
 	tracker Tracker // nil for none
 	held    held
+
+	unlinked func(key string) // keyUnlinked, so that watchLinks need not allocate
 }
 
 // Of returns m's Tracking component.
@@ -60,6 +63,7 @@ func (t *Tracking) Track(tracker Tracker) {
 // Hooks implements machine.Instance.
 func (t *Tracking) Hooks() machine.Hooks {
 	return machine.Hooks{
+		BeginEntry:       t.watchLinks,
 		EndEntry:         t.endEntry,
 		KeysRead:         t.keysRead,
 		DatabasesChanged: t.databasesChanged,
@@ -110,6 +114,7 @@ func (t *Tracking) changed(author *logitem.Origin, key []byte) {
 func (t *Tracking) databasesChanged(c machine.DatabaseChange) {
 	switch c.Kind {
 	case machine.FlushEnded:
+		t.watchLinks()
 		t.flushed(t.machine.Entry().Author)
 	case machine.Swapped:
 		if c.DB != c.Other {

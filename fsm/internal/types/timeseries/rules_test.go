@@ -210,8 +210,10 @@ func TestWritesToDestinationsAreAnnounced(t *testing.T) {
 func TestRuleEndsWithEitherKey(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(l *machinetest.Log, key string){
-		"DEL":  func(l *machinetest.Log, key string) { do(l, "DEL "+key) },
-		"MOVE": func(l *machinetest.Log, key string) { do(l, "MOVE "+key+" 1") },
+		"DEL":            func(l *machinetest.Log, key string) { do(l, "DEL "+key) },
+		"MOVE":           func(l *machinetest.Log, key string) { do(l, "MOVE "+key+" 1") },
+		"SET":            func(l *machinetest.Log, key string) { do(l, "SET "+key+" v; DEL "+key) },
+		"RENAME onto it": func(l *machinetest.Log, key string) { do(l, "TS.CREATE {s}new; RENAME {s}new "+key) },
 		"expiry": func(l *machinetest.Log, key string) {
 			do(l, "PEXPIRE "+key+" 1")
 			l.Stamp++
@@ -229,7 +231,13 @@ func TestRuleEndsWithEitherKey(t *testing.T) {
 			t.Run(name+" "+key, func(t *testing.T) {
 				l := machinetest.NewLatestLog(t)
 				do(l, withRule)
+				tracker := &machinetest.RecordingTracker{Keys: map[string]bool{}}
+				l.M.Track(tracker)
 				end(l, key)
+				l.Apply(nil)
+				if !tracker.Keys["{s}d"] {
+					t.Error("clients keep a stale result of LATEST")
+				}
 				l.RunLine("TS.CREATE " + key)
 				want(l, "TS.GET {s}d LATEST", "*0")
 				want(l, "TS.ADD {s} 20 1; TS.GET {s}d", "*0")
