@@ -127,7 +127,10 @@ func moduleCommands() []string {
 		"TDIGEST.ADD digest # 0.#", "TS.ADD series #000 # ON_DUPLICATE SUM LABELS l v", "TS.ALTER series LABELS l #", "FT.SUGADD sug word# #",
 		"FT.SUGDEL sug word#", "JSON.SET json $.n #", "JSON.ARRAPPEND json $.list #", "SETBIT {x}string:1 #000 1",
 		"XGROUP CREATE {x}stream:1 g# 0", "XREADGROUP GROUP g# c# COUNT # STREAMS {x}stream:1 >", "XAUTOCLAIM {x}stream:1 g# c# 0 0 COUNT #",
-		"XADD {x}stream:1 IDMP producer # * f v",
+		"XADD {x}stream:1 IDMP producer # * f v", "XACK {x}stream:1 g1 60-# 60-1#", "XGROUP DELCONSUMER {x}stream:1 g# c#", "XDEL {x}stream:1 60-#",
+		"JSON.NUMINCRBY json $.n 1", "JSON.SET pages $[#00] #", "JSON.NUMINCRBY pages $[#0#] 1", "JSON.ARRINSERT pages $ #00 #",
+		"TS.CREATERULE series sums AGGREGATION twa #000", "TS.DELETERULE series sums", "TS.CREATE sums", "TS.DEL series #000 9000",
+		"TS.INCRBY series # TIMESTAMP #000", "DEL series", "VSETATTR vectors e# #", "CMS.MERGE cms 1 cms WEIGHTS #", "TDIGEST.MERGE digest 1 digest",
 	}
 }
 
@@ -136,6 +139,7 @@ func fillModules(l *machinetest.Log) {
 	for _, line := range []string{
 		"FT.CREATE docs PREFIX 1 doc: SCHEMA text TEXT tag TAG v VECTOR HNSW 6 TYPE INT8 DIM 4 DISTANCE_METRIC L2", "CMS.INITBYDIM cms 3000 2",
 		"TOPK.RESERVE topk 3", "TDIGEST.CREATE digest COMPRESSION 10", `JSON.SET json $ {"n":1,"list":[]} NX`,
+		"JSON.SET pages $ [" + strings.Repeat("1,", 5000) + "1] NX",
 	} {
 		l.Apply(nil, machine.Item(strings.Fields(line)...))
 	}

@@ -29,6 +29,15 @@ func (db *Database) WritableModule(ref Ref) module.Value {
 	return db.ModuleAt(ref)
 }
 
+// JournaledModule is like WritableModule, but for a change that keeps the size of the value, and that the caller journals
+// (value.Memory.Overwriting). So a savepoint that is journaling needs no fork.
+func (db *Database) JournaledModule(ref Ref) module.Value {
+	if !db.mem.Private(ref.born()) {
+		ref = db.fork(ref, db.ModuleAt(ref))
+	}
+	return db.ModuleAt(ref)
+}
+
 // PutModule makes v the value of key. The database takes ownership of v.
 func (db *Database) PutModule(key []byte, v module.Value, deadline int64) {
 	db.putObject(key, encodingModule, v, deadline)

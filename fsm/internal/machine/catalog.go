@@ -81,7 +81,10 @@ func wrapHandlers(specs []*command.Spec, wrap func(spec *command.Spec, do call.H
 }
 
 // recheckingIdle wraps a handler so that the machine rechecks which components are idle after each write; see WriteHooks.Idle.
-func recheckingIdle(_ *command.Spec, do call.Handler) call.Handler {
+func recheckingIdle(spec *command.Spec, do call.Handler) call.Handler {
+	if spec.Script != 0 || ItemHooksOf(spec).Script { // it only runs other commands
+		return do
+	}
 	return func(ctx *call.Context) {
 		do(ctx)
 		if ctx.Writing {

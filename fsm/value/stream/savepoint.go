@@ -1,6 +1,8 @@
 package stream
 
 import (
+	"encoding/binary"
+
 	"github.com/redraftdb/redraft/fsm/internal/ordered"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/listpack"
@@ -57,23 +59,29 @@ func (s *Stream) ownGroups() ordered.Tree[*Group] {
 	return s.groups
 }
 
+// shortHead is the size of a node's header and of its first three numbers, if none of them exceeds maxShort.
+const (
+	shortHead = listpack.HeaderSize + 3*2
+	maxShort  = 127
+)
+
 // journalCounts journals a change of the counts in a node's head, and the appending of an entry that may follow it.
 func (h *nodeHead) journalCounts(m *value.Memory, live, deleted int64) {
-	const maxShort, shortSize = 127, 2 // a count up to maxShort takes shortSize bytes
-	changed := h.pack
-	if short := h.names-listpack.HeaderSize <= 3*shortSize; short && max(live, deleted) <= maxShort { // so the entries do not move
-		changed = changed[:h.names]
+	m.Journal(value.Undo{Target: (*countedNode)(h.node), Bytes: h.pack, At: int(h.pack[h.pack.End()]), A: h.elements,
+		N: binary.LittleEndian.Uint64(h.pack), B: binary.LittleEndian.Uint32(h.pack[8:shortHead])})
+	if entriesMayMove := h.names > shortHead || max(live, deleted) > maxShort; entriesMayMove {
+		m.Overwriting(h.pack)
 	}
-	m.Journal(value.Undo{Target: (*countedNode)(h.node), N: uint64(h.elements), A: uint32(h.pack[h.pack.End()]), Bytes: h.pack})
-	m.Overwriting(changed)
 }
 
-// A countedNode had the listpack Undo.Bytes, with Undo.N elements and the last byte Undo.A.
+// A countedNode had the listpack Undo.Bytes, with Undo.A elements. Undo.N and Undo.B are its first shortHead bytes, and Undo.At is the last.
 type countedNode node
 
 // Undo implements value.Undoer.
 func (n *countedNode) Undo(_ *value.Memory, u *value.Undo) {
 	n.pack = u.Bytes
-	n.pack[len(n.pack)-1] = byte(u.A)
-	n.elements = uint32(u.N)
+	binary.LittleEndian.PutUint64(n.pack, u.N)
+	binary.LittleEndian.PutUint32(n.pack[8:], u.B)
+	n.pack[len(n.pack)-1] = byte(u.At)
+	n.elements = u.A
 }

@@ -79,8 +79,8 @@ func (d *draft) remove(at document.Location) error {
 
 // overwrite tries to make the command's only change in place. If it succeeds, the command must not fail or count work afterwards.
 func (d *draft) overwrite(at document.Location, v document.Node, event string) bool {
-	d.stored = d.ctx.DB.WritableModule(d.ref).(*document.Document) // not datatype.Writable, since the size stays the same
-	overwritten := d.stored.Overwrite(at, v, d.ctx)
+	d.stored = d.ctx.DB.JournaledModule(d.ref).(*document.Document) // not datatype.Writable, since the size stays the same
+	overwritten := d.stored.Overwrite(d.ctx.DB.Memory(), at, v, d.ctx)
 	if !overwritten {
 		return false
 	}

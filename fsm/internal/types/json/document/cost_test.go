@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/value"
 )
 
 // repeated returns the text of a container with n children. A # in child stands for its number.
@@ -75,7 +76,7 @@ func TestCostOfChange(t *testing.T) {
 			var work module.Tally
 			before := heap().TotalAlloc
 			d = d.Fork(nil).(*Document)
-			if !d.Overwrite(at, v, &work) {
+			if !d.Overwrite(new(value.Memory), at, v, &work) {
 				d.SetRoot(Editor{&work}.Set(d.Root(), at, v))
 			}
 			if bytes := heap().TotalAlloc - before; bytes > 16<<10 || work > 500 {
@@ -91,7 +92,7 @@ func BenchmarkSet(b *testing.B) {
 		at, v := Location{{Index: records / 2}, {Name: []byte("active")}}, NewBool(false)
 		b.Run(fmt.Sprint(records, " records/Overwrite"), func(b *testing.B) {
 			for b.Loop() {
-				d.Overwrite(at, v, ed.Meter)
+				d.Overwrite(new(value.Memory), at, v, ed.Meter)
 			}
 		})
 		b.Run(fmt.Sprint(records, " records/Editor"), func(b *testing.B) {

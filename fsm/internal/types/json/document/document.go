@@ -45,8 +45,9 @@ func (d *Document) SetRoot(root Node) {
 
 // Overwrite replaces the value at a location with v in place, and reports whether it could. v must be a small scalar of the same Size as
 // the old value, so that no length prefix or total size changes. Overwrite allocates only to copy a page that the document does not own
-// yet; BenchmarkSet shows what that saves. It counts all work before it changes anything, because m may panic.
-func (d *Document) Overwrite(at Location, v Node, m Meter) bool {
+// yet; BenchmarkSet shows what that saves. It counts all work before it changes anything, because m may panic. It journals the
+// change in mem.
+func (d *Document) Overwrite(mem *value.Memory, at Location, v Node, m Meter) bool {
 	if v.isLarge() || v.IsContainer() {
 		return false
 	}
@@ -57,6 +58,7 @@ func (d *Document) Overwrite(at Location, v Node, m Meter) bool {
 	if d.root.tree != nil {
 		old = d.generation.own(&d.root, at)
 	}
+	mem.Overwriting(old.packed[:v.Size()])
 	copy(old.packed, v.packed)
 	return true
 }

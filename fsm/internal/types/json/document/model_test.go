@@ -10,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
+	"github.com/redraftdb/redraft/fsm/value"
 )
 
 // A model is a value made of plain slices.
@@ -87,7 +88,7 @@ func randomChange(t *testing.T, r *rand.Rand, m *model, grow bool) func(*Documen
 	case exists && r.IntN(3) == 0:
 		m.children[i], at = v, append(at, m.step(i))
 		return func(d *Document, ed Editor) {
-			if !d.Overwrite(at, node, ed.Meter) {
+			if !d.Overwrite(new(value.Memory), at, node, ed.Meter) {
 				d.SetRoot(ed.Set(d.Root(), at, node))
 			}
 		}
