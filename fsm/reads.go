@@ -17,8 +17,8 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 	return m.core().Read(elapsed, seed, calls)
 }
 
-// ReserveTime returns the item that answers with a time for Call.Time, as an integer. It needs LevelDefaults.
-func ReserveTime() []byte { return machine.ReserveTime() }
+// ReserveTime returns the item that reserves times for count scripts, and answers with the integer for Call.Time. It needs LevelDefaults.
+func ReserveTime(count int) []byte { return machine.ReserveTime(count) }
 
 // SetClockLag sets the function that returns how many ms the machine's clock is behind the present time in the log. Read, Consistent,
 // Follow, Choose and DebugObject then call it, and ignore their argument elapsed. Use it if entries are applied concurrently with reads: an

@@ -68,6 +68,27 @@ func TestScriptTimes(t *testing.T) {
 	expectReplies(t, applyAt(l, 50, []int64{50_100, 50_100}, waited, timeItem()), "20100 50100")
 }
 
+// TestTimesOfReadOnlyTransaction: the scripts of a transaction that only reads have their own times, even if a later script has run.
+func TestTimesOfReadOnlyTransaction(t *testing.T) {
+	t.Parallel()
+	l := timedLog(t, call.LevelDefaults)
+	read := func() string {
+		var out reply.Recorder
+		spec, args := l.Parse([]string{"EVAL_RO", "return tonumber(redis.call('TIME')[2])", "0"})
+		calls := slices.Repeat([]machine.Call{{Spec: spec, Args: args, Out: &out, User: "default", Time: firstStamp*1000 + 1500}}, 3)
+		l.Core().ReadTogether(0, 1, calls, func() bool { return true })
+		return out.String()
+	}
+	applyAt(l, 1, []int64{1500}, machine.ReserveTime(3))
+	if got := read(); got != ":1500\n:1501\n:1502\n" {
+		t.Errorf("got %q", got)
+	}
+	expectReplies(t, applyAt(l, 1, []int64{1500}, timeItem()), "1503")
+	if got := read(); got != ":1503\n:1504\n:1505\n" {
+		t.Errorf("after a later script: got %q", got)
+	}
+}
+
 // TestScriptTimesOfEarlierLevel: old logs must give the results that they gave before.
 func TestScriptTimesOfEarlierLevel(t *testing.T) {
 	t.Parallel()

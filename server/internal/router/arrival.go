@@ -29,10 +29,13 @@ func (c *Client) NoteArrival(call *Call, waited uint32) {
 
 // datesSamples reports whether the call may run a command that has the flag command.DatesSamples.
 func (c *Call) datesSamples() bool {
-	if c.kind == transactionKind {
-		return c.anyCommand(func(q *Call) bool { return q.is(command.DatesSamples) })
+	mayDate := func(q *Call) bool {
+		return q.is(command.DatesSamples) || (q.is(command.MayReplicate) && q.Spec.Script != 0)
 	}
-	return c.is(command.DatesSamples)
+	if c.kind == transactionKind {
+		return c.anyCommand(mayDate)
+	}
+	return mayDate(c)
 }
 
 // arrivalOf returns the arrival for the item of a call. A data group reaches the feature level for it later than group 0.

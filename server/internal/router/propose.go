@@ -172,6 +172,7 @@ func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 			bare = t.draft(call)
 			whole = call.withToken(t.client, bare)
 			whole.Header.Ticket = call.ticket
+			whole.Header.Arrival = t.arrivalOf(call)
 			call.size = whole.Len()
 		}
 		size += call.size

@@ -34,13 +34,13 @@ func (c *Client) takesTimeFromLog(g *groups.Copy, level consistency.Level) bool 
 	return level.Kind >= consistency.Linearizable && g.Machine.HasLevel(fsm.LevelDefaults)
 }
 
-// reserveTime reserves a time in the log for the Task of call, and waits until this node has applied that entry. If ok is false, it has
+// reserveTime reserves a time in the log for each command of the Task of call, and waits until this node has applied that entry. If ok is false, it has
 // failed or refused the call. Reads must work while the disks are full, so they then get this node's estimate.
 func (c *Client) reserveTime(g *groups.Copy, call *Call, out *output.Buffer) (_ scriptTime, ok bool) {
 	if g.Leads() && g.DisksFull() {
 		return scriptTime{}, true
 	}
-	reservation := c.do(rules{in: g, idempotent: true}, itemCall(nil, nil, fsm.ReserveTime()))
+	reservation := c.do(rules{in: g, idempotent: true}, itemCall(nil, nil, fsm.ReserveTime(max(1, len(call.Queue)))))
 	switch {
 	case reservation.Rejected():
 		return scriptTime{}, true

@@ -33,6 +33,7 @@ func NewTransaction(e *commands.Info, args [][]byte, queue []Call) Call {
 // Execute runs a transaction, and returns it with its result. Afterwards no keys are watched. If the slot of watched keys has moved or
 // is moving, the reply is null.
 func (c *Client) Execute(transaction Call) *Call {
+	c.NoteArrival(&transaction, 0)
 	call := c.execute(transaction)
 	if call.needsRecall() {
 		call.recall(c)

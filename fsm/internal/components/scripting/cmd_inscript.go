@@ -35,6 +35,7 @@ func EchoInScript(_ *Host, ctx *machine.Context) { ctx.Out.Bulk(ctx.Args[1]) }
 func TimeInScript(h *Host, ctx *machine.Context) {
 	if h.time == 0 {
 		time, ok := h.ctx.ScriptTime()
+		h.ctx.UseUpTime(time)
 		h.time = time
 		h.lacksTime = !ok
 	}

@@ -184,9 +184,21 @@ func testTTLAfterBlockingCommand(t *harness.T) {
 }
 
 // TestSamplesDuringFailover: samples that wait for an election keep the times of their arrivals.
-func TestSamplesDuringFailover(t *testing.T) { harness.AlwaysSimulated(t, testSamplesDuringFailover) }
+func TestSamplesDuringFailover(t *testing.T) {
+	t.Parallel()
+	for _, add := range [][]string{
+		{"TS.ADD", "series", "*", "1"},
+		{"EVAL", addSample, "1", "series"},
+	} {
+		t.Run(add[0], func(t *testing.T) {
+			harness.AlwaysSimulated(t, func(t *harness.T) { testSamplesDuringFailover(t, add) })
+		})
+	}
+}
 
-func testSamplesDuringFailover(t *harness.T) {
+const addSample = "return redis.call('TS.ADD', KEYS[1], '*', 1)"
+
+func testSamplesDuringFailover(t *harness.T, add []string) {
 	nodes := t.StartCluster(3)
 	places := replicatedPlaces(t, nodes)
 	c := places[1].connect()
@@ -194,7 +206,7 @@ func testSamplesDuringFailover(t *harness.T) {
 	places[0].node.Kill()
 	const count = 4 * samples
 	for range count {
-		c.send("TS.ADD", "series", "*", "1")
+		c.send(add...)
 		time.Sleep(interval)
 	}
 	for range count {
