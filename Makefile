@@ -8,7 +8,8 @@ BIN     := bin/redraft
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS := -s -w
 # The linker drops debug information, so the compiler need not make any.
-BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
+# The top package of go-redis has thousands of method wrappers, and nodes do not use it, so it is compiled without inlining.
+BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false '-gcflags=github.com/redis/go-redis/v9=-dwarf=false -l'
 # The tests, the programs that they build and the linters all compile as `make build` does, so each package is compiled once. Only the
 # race detector needs a second build. The compiler and the linker trade memory for CPU time.
 SHARED_FLAGS := $$GOFLAGS $(BUILD_FLAGS) '-toolexec=env GOGC=400'
