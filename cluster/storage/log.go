@@ -45,6 +45,7 @@ type Log struct {
 	guard     *failStop
 	async     asyncWrites
 	cache     entryCache
+	sizes     atomic.Pointer[entrySizes] // from the last call of FirstEntryToKeep; nil before the first
 	large     largeEntries
 	reached   *reachedMark
 	log       *slog.Logger

@@ -55,7 +55,25 @@ func firstSegmentToKeep(segments []wal.Segment, bytes int64, snapshot uint64) ui
 // entryOverhead is about how many bytes an entry takes on disk in addition to its data.
 const entryOverhead = 64
 
+// entrySizes are the sizes of consecutive entries that a snapshot covers. Such entries are committed, so they never change.
+type entrySizes struct {
+	last  uint64
+	bytes []uint32 // bytes[i] is the size of the data of entry last-i
+}
+
+// maxEntrySizes is the number of entries whose sizes a Log remembers.
+const maxEntrySizes = 1 << 16
+
+// of returns the size of an entry's data, if it is known. s may be nil.
+func (s *entrySizes) of(index uint64) (bytes uint32, known bool) {
+	if s == nil || index > s.last || s.last-index >= uint64(len(s.bytes)) {
+		return 0, false
+	}
+	return s.bytes[s.last-index], true
+}
+
 // FirstEntryToKeep is like FirstToKeep, but uses the sizes of the entries, even for a WAL log. It reads the log backwards from the end.
+// It remembers the sizes, because the next snapshot usually keeps most of the same entries, and raft-wal reads 64 KiB for each entry.
 func (l *Log) FirstEntryToKeep(bytes int64, snapshot uint64) (uint64, error) {
 	first, err := l.FirstIndex()
 	if err != nil {
@@ -65,12 +83,21 @@ func (l *Log) FirstEntryToKeep(bytes int64, snapshot uint64) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
+	earlier, measured := l.sizes.Load(), &entrySizes{last: min(last, snapshot)}
+	defer l.sizes.Store(measured)
 	var e raft.Log
 	for i := last; i >= max(first, 1); i-- {
-		if err := l.GetLog(i, &e); err != nil {
-			return min(i, snapshot) + 1, nil // entries before a gap are useless
+		size, known := earlier.of(i)
+		if !known {
+			if err := l.GetLog(i, &e); err != nil {
+				return min(i, snapshot) + 1, nil // entries before a gap are useless
+			}
+			size = uint32(len(e.Data))
 		}
-		bytes -= int64(len(e.Data)) + entryOverhead
+		if i <= snapshot && len(measured.bytes) < maxEntrySizes {
+			measured.bytes = append(measured.bytes, size)
+		}
+		bytes -= int64(size) + entryOverhead
 		if bytes < 0 && i <= snapshot {
 			return i + 1, nil
 		}

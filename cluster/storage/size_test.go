@@ -3,6 +3,9 @@ package storage
 import (
 	"testing"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/storage/storagetest"
 	"github.com/redraftdb/redraft/cluster/storage/wal"
 )
 
@@ -48,4 +51,52 @@ func TestFirstSegmentToKeep(t *testing.T) {
 	if got := firstSegmentToKeep(nil, 0, 100); got != 0 {
 		t.Errorf("the first segment to keep of an empty log is %d, want 0", got)
 	}
+}
+
+// countingBackend counts the entries that are read from the disk.
+type countingBackend struct {
+	Backend
+	reads int
+}
+
+func (b *countingBackend) GetLog(index uint64, e *raft.Log) error {
+	b.reads++
+	return b.Backend.GetLog(index, e)
+}
+
+// TestEntrySizesAreRemembered: the entries that a snapshot covers are read only once. Later entries may be replaced by a new leader.
+func TestEntrySizesAreRemembered(t *testing.T) {
+	var f fatals
+	s, err := OpenLog(t.TempDir(), testOptions(WAL, f.add))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = s.Close() }()
+	disk := &countingBackend{Backend: s.backend}
+	s.backend = disk
+	store := func(from, to uint64, size int) (bytesEach int64) {
+		t.Helper()
+		entries := storagetest.Entries(from, to, size)
+		if err := s.StoreLogs(entries); err != nil {
+			t.Fatal(err)
+		}
+		s.cache.remove(from, to)
+		return int64(len(entries[0].Data)) + entryOverhead
+	}
+	expect := func(bytes int64, snapshot, want uint64, wantReads int) {
+		t.Helper()
+		disk.reads = 0
+		if got, err := s.FirstEntryToKeep(bytes, snapshot); got != want || err != nil || disk.reads != wantReads {
+			t.Errorf("%d bytes: got %d, %v after %d reads, want %d after %d", bytes, got, err, disk.reads, want, wantReads)
+		}
+	}
+	small := store(1, 100, 100)
+	expect(50*small, 90, 51, 51)
+	expect(50*small, 90, 51, 10)
+	if err := s.DeleteRange(91, 100); err != nil {
+		t.Fatal(err)
+	}
+	large := store(91, 100, 1000)
+	expect(10*large+20*small, 100, 71, 10)
+	expect(10*large+30*small, 100, 61, 10)
 }
