@@ -50,10 +50,13 @@ func NewWriter(w io.Writer) *Writer {
 	return out
 }
 
+// firstBuffer is the size of a new Writer's buffer. Many Writers write only one small value.
+const firstBuffer = 1 << 10
+
 // NewWriterFor returns a Writer that writes a file for other servers to w. It buffers what it writes. The version must be 9 to 13, or 80;
 // with any other version, Flush and Close fail with ErrVersion.
 func NewWriterFor(w io.Writer, version int) *Writer {
-	out := &Writer{w: w, buf: make([]byte, 0, chunk), version: version}
+	out := &Writer{w: w, buf: make([]byte, 0, firstBuffer), version: version}
 	if !writable(version) {
 		out.err = fmt.Errorf("%w %d for writing", ErrVersion, version)
 	}
@@ -291,13 +294,16 @@ func (w *Writer) bytes(b []byte) {
 	}
 }
 
-// room flushes the buffer if n more bytes do not fit. If there is no underlying writer, it grows the buffer instead. Only in that case may
-// n exceed chunk.
+// room flushes the buffer if n more bytes do not fit. It grows the buffer instead if a file's buffer is smaller than a chunk, or if there
+// is no underlying writer. Only in the latter case may n exceed chunk.
 func (w *Writer) room(n int) {
 	switch {
 	case cap(w.buf)-len(w.buf) >= n && w.err == nil:
 	case w.w == nil:
 		w.buf = bigcopy.Grow(w.buf, n)
+	case cap(w.buf) < chunk && !w.payload:
+		w.buf = append(make([]byte, 0, min(chunk, 8*cap(w.buf))), w.buf...)
+		w.room(n)
 	default:
 		_ = w.Flush() // the error stays in w.err
 	}
