@@ -49,8 +49,8 @@ func importsOfComponent(name string) (may []string, ok bool) {
 	}
 	const c = componentsDir + "/"
 	more := map[string][]string{
-		"crossgroup": {c + "feed", c + "scripting", c + "tickets", c + "tokens", c + "transactions", c + "waiting", "fsm/internal/agreement",
-			"fsm/internal/once", "fsm/internal/types/search"},
+		"crossgroup": {c + "feed", c + "messages", c + "scripting", c + "tickets", c + "tokens", c + "transactions", c + "waiting",
+			"fsm/internal/agreement", "fsm/internal/once", "fsm/internal/types/search"},
 		"databases": {"fsm/internal/types/search"},
 		"evictions": {c + "feed"},
 		"feed":      {"fsm/internal/capture"},

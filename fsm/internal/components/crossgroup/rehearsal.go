@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/components/messages"
 	"github.com/redraftdb/redraft/fsm/internal/components/tokens"
 	"github.com/redraftdb/redraft/fsm/internal/components/transactions"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -20,8 +21,8 @@ import (
 //  2. Each group sends the others a verdict: that it has reached the end, or the error of a limit. It stops early if it gets such an error.
 //  3. When a group has all verdicts, it answers each command with the first error. If there is none, it runs its part without limits.
 //
-// All passes do the same: scripts may use only the keys that are held, the clock, the seed and the rules (rules.go) are fixed, and the data from
-// other groups stays in the inbox.
+// All passes do the same: scripts may use only the keys that are held, the clock, the seed, the rules (rules.go) and the numbers of subscribers
+// are fixed, and the data from other groups stays in the inbox.
 
 // IsCheap reports whether a command may run without limits, because its arguments or the size of one key bound its cost.
 func IsCheap(spec *command.Spec) bool {
@@ -51,7 +52,8 @@ type rehearsal struct {
 	needs   []int  // for each participant, how much data the next pass needs from it
 	copied  []int  // for each participant, how many bytes the passes have sent it; see turns.go
 	rules   rules
-	verdict string // this group's error, or ""
+	counts  messages.Counts // the replies to PUBLISH
+	verdict string          // this group's error, or ""
 }
 
 type rehearsalStage uint8
@@ -181,13 +183,15 @@ func (r *runner) tryPass() (failure string, finished bool) {
 func (r *runner) runPass() (finished bool) {
 	p, st := r.part, r.machine.State()
 	lastTime, scriptTime := st.LastTime, st.ScriptTime
-	for p.next < len(p.commands) && r.machine.ExceededLimit() == "" {
-		if p.waiting && !r.hasMessages(p.head.step(p.next)) {
-			break
+	messages.Of(r.machine).KeepCounts(&r.pass.counts, func() {
+		for p.next < len(p.commands) && r.machine.ExceededLimit() == "" {
+			if p.waiting && !r.hasMessages(p.head.step(p.next)) {
+				break
+			}
+			st.LastTime = r.pass.time + int64(p.next)
+			r.runCommand()
 		}
-		st.LastTime = r.pass.time + int64(p.next)
-		r.runCommand()
-	}
+	})
 	st.LastTime = max(st.LastTime, lastTime)
 	st.ScriptTime = max(st.ScriptTime, scriptTime)
 	return p.next == len(p.commands)
@@ -284,7 +288,7 @@ func (re *rehearsal) append(dst []byte, version, level uint64) []byte {
 	dst = appendNumbers(dst, int64(re.stage), int64(re.seed), re.time, int64(re.sent))
 	dst = wire.AppendBytes(appendInts(appendInts(dst, re.needs), re.copied), re.verdict)
 	if re.isUnderWay() {
-		dst = re.rules.append(dst, version, level)
+		dst = wire.AppendBytes(re.rules.append(dst, version, level), []byte(re.counts))
 	}
 	return dst
 }
@@ -297,5 +301,6 @@ func readRehearsal(r *wire.Reader, participants int) (re rehearsal, ok bool) {
 		return re, re.stage <= performed
 	}
 	re.rules = readRules(r)
+	re.counts = r.Bytes()
 	return re, len(re.needs) == participants && len(re.copied) == participants
 }

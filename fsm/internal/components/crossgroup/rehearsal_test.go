@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/internal/components/crossgroup"
+	"github.com/redraftdb/redraft/fsm/internal/components/messages"
 	"github.com/redraftdb/redraft/fsm/internal/components/scripting"
 	"github.com/redraftdb/redraft/fsm/internal/componenttest"
 	"github.com/redraftdb/redraft/fsm/logitem"
@@ -54,12 +55,18 @@ func checkChangesAfterRehearsal(t *testing.T, p pair) {
 	load := func(body string) {
 		p[0].Do(fmt.Sprintf(`FUNCTION LOAD REPLACE "#!lua name=lib\nredis.register_function('add', function(keys) %s end)"`, body))
 	}
-	const add = "for i = 1, 1000 do end return redis.call('INCR', keys[1])"
+	const add = "for i = 1, 1000 do end assert(redis.call('PUBLISH', 'c', 'm') == 0) return redis.call('INCR', keys[1])"
 	steps := p[0].Machine().Settings().Text("lua-max-steps")
 	for i, change := range []func(){
 		func() { load("return 0") },
+		func() {
+			var census messages.Census
+			census.AddChannel("c", false, 1)
+			p[1].Apply(census.Item())
+		},
 		func() { p[0].Set("lua-max-steps", "1000") },
 	} {
+		p[1].Apply((&messages.Census{Replaces: true}).Item())
 		load(add)
 		p.proposeRehearsed(60+uint64(i), "FCALL add 1 {a}calls", "FCALL add 1 {b}calls")
 		p.deliver(0)
@@ -77,6 +84,6 @@ func checkChangesAfterRehearsal(t *testing.T, p pair) {
 	// A key that is not held could change too, so a script must not use it.
 	p.proposeRehearsed(65, "FCALL add 1 {a}calls", `EVAL "return redis.call('INCR', 'c')" 1 {b}calls`)
 	p.exchange(t)
-	p[0].Want("GET {a}calls", `"2"`)
+	p[0].Want("GET {a}calls", `"3"`)
 	p[1].Want("EXISTS c", ":0")
 }
