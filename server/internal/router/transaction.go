@@ -133,12 +133,12 @@ func (t *copyTarget) draftQueue(call *Call) (author *logitem.Origin, watched []b
 		}
 		h := c.itemHeader(q)
 		h.Author = nil
-		h.Arrival = t.arrivalOf(q) // set only in a part, which runs after its own entry
 		tracked = tracked || h.Tracked
 		items[i] = logitem.Draft{Header: h, Args: q.Args}
 		if q.Route == commands.AsScript {
 			items[i] = fsm.DraftScript(c.Rights.User, items[i])
 		}
+		items[i].Header.Arrival = t.arrivalOf(&call.Queue[i]) // set only in a part, which runs after its own entry
 	}
 	watched, _ = t.vouch(call)
 	return c.Author(tracked), watched, items

@@ -257,13 +257,14 @@ func (r *runner) begin(s *Step) (waits bool) {
 // answer completes the next command, and writes its reply.
 func (r *runner) answer(out reply.Sink) {
 	p := r.part
-	refused := r.machine.RunPending(out, func() {
+	complete := func() {
 		if len(p.head.Once.Token) > 0 {
 			r.record(p.recording(out), r.complete)
 		} else {
 			r.complete(p.recording(out))
 		}
-	})
+	}
+	refused := r.machine.RunPending(out, func() { r.machine.RunDated(p.commands[p.next], complete) })
 	p.stopped = p.stopped || (refused && p.isAlone())
 	p.waiting = false
 	p.claim = nil
@@ -286,8 +287,6 @@ func (r *runner) complete(out reply.Sink) {
 		out.Error(SlotsArrived)
 	case p.writesAllKeys(r.machine):
 		r.applyToAllKeys(out)
-	case p.head.Bundle:
-		r.machine.RunDated(p.commands[p.next], func() { r.apply(p.commands[p.next], out) })
 	case r.isExempt(s):
 		r.withoutLimits(func() { r.apply(p.commands[p.next], out) })
 	case s == nil:
@@ -322,9 +321,7 @@ func (r *runner) applyPiece(out reply.Sink) {
 		r.apply(item, out)
 		return
 	}
-	r.withoutLimits(func() {
-		r.machine.RunDated(item, func() { r.apply(item, out) })
-	})
+	r.withoutLimits(func() { r.apply(item, out) })
 }
 
 // withoutLimits calls run, whose commands then cannot fail for lack of work or memory. Their work counts only toward the entry's limit.

@@ -59,6 +59,7 @@ func TestSamplesBehindSlowCommit(t *testing.T) {
 			c := t.StartSpread(4, harness.AvoidElections()...)
 			testPipelinedSamples(t, c.Nodes, shardedPlaces(t, c))
 			testSamplesAcrossGroups(t, c.Nodes, shardedPlaces(t, c)[0])
+			testTransactionsAcrossGroups(t, c.Nodes, shardedPlaces(t, c)[0])
 		})
 	})
 }
@@ -77,6 +78,32 @@ func testSamplesAcrossGroups(t *harness.T, nodes []*harness.Node, p place) {
 		}
 	}
 	for i, key := range keys {
+		expectSpacing(t, key, times[i])
+	}
+}
+
+// testTransactionsAcrossGroups is like testSamplesAcrossGroups, but sends transactions with a command and a script.
+func testTransactionsAcrossGroups(t *harness.T, nodes []*harness.Node, p place) {
+	c, keys := p.connect(), []string{p.key("queued"), p.farTag + "scripted"}
+	sendDuringStall(nodes, func(int) {
+		c.send("MULTI")
+		c.send("TS.ADD", keys[0], "*", "1")
+		c.send("EVAL", addSample, "1", keys[1])
+		c.send("EXEC")
+	})
+	times := make([][]int64, len(keys))
+	for range samples {
+		for range 1 + len(keys) {
+			c.receive()
+		}
+		for i, answer := range elements(c.receive()) {
+			times[i] = append(times[i], number(answer))
+		}
+	}
+	for i, key := range keys {
+		if len(times[i]) != samples {
+			t.Errorf("%s: got the times %v", key, times[i])
+		}
 		expectSpacing(t, key, times[i])
 	}
 }
