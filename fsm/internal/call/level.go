@@ -87,7 +87,8 @@ const (
 	//     script returns distinct, increasing microseconds, and the timestamp * of a sample is its arrival.
 	//   - Scripts and transactions run inside a savepoint, and redraft's own limits roll them back. A part of a cross-group transaction may be
 	//     rehearsed. In the other parts, cheap commands run without limits.
-	//   - Functions fail if they keep state in their library's variables (lua.Limits.Stateless).
+	//   - Functions fail if they keep state in their library's variables, and scripts if they only set up cjson (lua.Limits.Stateless).
+	//   - Leaders report the numbers of subscribers, and PUBLISH answers with them in scripts and with a token (messages.Census).
 	//   - The ticket of a blocking command names the client's node. A new term cancels the blocking pops that wait for their turn among
 	//     transactions across groups.
 	//   - When any group refuses an item, it also refuses the rest of the proposal. Parts of transactions may carry the commands of a pipeline,
