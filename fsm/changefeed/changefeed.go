@@ -22,6 +22,9 @@ type Head struct {
 }
 
 // A Sink stores the feed of a group on a node. The machine calls Append and Publish under its lock.
+//
+// A Sink that can fail also has the method TrySync() error, which is then called instead of Sync. An error makes the snapshot fail, so that
+// the log is kept.
 type Sink interface {
 	// Append receives whole frames, which are valid during the call. It may receive the same frames again, and a snapshot may
 	// leave a gap. segment is the offset at which the frames' segment begins. The feed is trimmed in whole segments, so that offset may

@@ -57,7 +57,9 @@ func (hc *hostedCopy) report(ctx context.Context, g *clustermap.Group) error {
 	}
 	// A sealed group is dropped next, so sync its change feed now. After a power failure, no node would replay its log to rebuild the feed.
 	if current.Sealed {
-		fsm.ChangeFeedOf(hc.copy.Machine).Sync()
+		if err := fsm.ChangeFeedOf(hc.copy.Machine).TrySync(); err != nil {
+			return err
+		}
 	}
 	hc.reported = time.Now()
 	return hc.change(ctx, clustermap.Do(clustermap.Step{Report: &clustermap.Report{Group: hc.number, Status: current}}))

@@ -24,6 +24,7 @@ type Extent struct {
 	History  changefeed.History // at End
 	Serial   uint64             // see changefeed.Position; it advances even while the feed is off
 	segments []segment          // the oldest first
+	renewals renewals
 }
 
 // A segment has the records of consecutive entries.
@@ -40,8 +41,18 @@ func (x *Extent) Start() uint64 {
 	return x.segments[0].start
 }
 
-// Due returns the time at which the oldest segment is to be dropped, in ms since the epoch, or 0 if there are no segments.
+// Due returns the time at which a segment is next to be dropped, or a renewed key to be recorded, in ms since the epoch. It returns 0 if
+// there is nothing to do.
 func (x *Extent) Due(keep Retention) int64 {
+	due := x.dropTime(keep)
+	if waiting := x.renewals.queue; len(waiting) > 0 && (due == 0 || waiting[0].due < due) {
+		return waiting[0].due
+	}
+	return due
+}
+
+// dropTime returns the time at which the oldest segment is to be dropped, or 0 if there are no segments.
+func (x *Extent) dropTime(keep Retention) int64 {
 	if len(x.segments) == 0 {
 		return 0
 	}
@@ -60,6 +71,7 @@ func (x *Extent) Interrupt() {
 // that its consumers can begin at offset 0.
 func (x *Extent) Switch(on, neverHadKeys bool) {
 	x.On = on
+	x.renewals = renewals{}
 	if !neverHadKeys {
 		x.End++
 		x.History = 0
@@ -98,7 +110,7 @@ func (x *Extent) grow(start, end uint64, now int64) {
 // trim drops the segments that are too old, and those that can go while still leaving at least keep.Bytes of the feed.
 func (x *Extent) trim(now int64, keep Retention) {
 	for len(x.segments) > 0 {
-		tooOld := x.Due(keep) <= now
+		tooOld := x.dropTime(keep) <= now
 		enoughWithout := len(x.segments) > 1 && int64(x.End-x.segments[1].start) >= keep.Bytes
 		if !tooOld && !enoughWithout {
 			return
@@ -112,6 +124,7 @@ const (
 	flagOn      = 1
 	flagHistory = 2
 	flagSerial  = 4
+	flagRenewed = 8
 )
 
 // Encode returns the extent for a snapshot, or nil for the zero value.
@@ -131,6 +144,10 @@ func (x *Extent) Encode() []byte {
 		b[0] |= flagSerial
 		b = binary.AppendUvarint(b, x.Serial)
 	}
+	if len(x.renewals.queue) > 0 {
+		b[0] |= flagRenewed
+		b = x.renewals.encode(b)
+	}
 	for _, s := range x.segments {
 		for _, n := range [...]uint64{s.start, uint64(s.first), uint64(s.last)} {
 			b = binary.AppendUvarint(b, n)
@@ -149,6 +166,9 @@ func (x *Extent) Decode(b []byte) error {
 	}
 	if flags&flagSerial != 0 {
 		x.Serial = r.Uvarint()
+	}
+	if flags&flagRenewed != 0 {
+		x.renewals.decode(&r)
 	}
 	for minStart := uint64(0); r.Len() > 0; {
 		s := segment{r.Uvarint(), int64(r.Uvarint()), int64(r.Uvarint())}

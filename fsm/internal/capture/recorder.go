@@ -21,6 +21,7 @@ type Recorder struct {
 	unit        uint64 // the offset of the unit's first record
 	interrupted bool
 	published   changefeed.Head
+	renewals    *renewals // of the Extent, while an entry is being recorded
 
 	part      part
 	running   running
@@ -48,6 +49,7 @@ func (r *Recorder) BeginEntry(st *call.State, x *Extent, keep Retention) {
 		r.values.write = r.writeStreamed
 	}
 	r.state = st
+	r.renewals = &x.renewals
 	r.segment = x.segmentAt(st.Clock, keep)
 	r.unit = x.End
 	r.writer.Offset = x.End
@@ -60,6 +62,7 @@ func (r *Recorder) EndEntry(x *Extent, keep Retention) {
 		return
 	}
 	r.EndUnit()
+	r.recordDueRenewals()
 	r.writer.Flush()
 	if r.writer.End() > x.End {
 		x.grow(r.segment, r.writer.End(), r.state.Clock)
@@ -71,6 +74,8 @@ func (r *Recorder) EndEntry(x *Extent, keep Retention) {
 		x.History = 0 // see BeginHistory
 	}
 	r.state = nil
+	r.renewals = nil
+	r.savepoint = savepoint{}
 	r.interrupted = false
 }
 

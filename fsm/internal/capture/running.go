@@ -157,11 +157,6 @@ func (r *Recorder) EndCommand(ctx *call.Context, replicated bool) {
 	r.WriteChanged(changefeed.Write)
 }
 
-// maxRenewed is the maximum size in bytes of a key whose whole value is recorded when its deadline is extended or removed. A Redis server
-// that receives the change late needs the value, because it has already deleted the key at the old deadline. Recording a larger key would
-// cost too much, since EXPIRE often follows each write.
-const maxRenewed = 16 << 10
-
 // endWithOneKey records the commands that were sent, or leaves the key to WriteChanged.
 func (r *Recorder) endWithOneKey(ctx *call.Context, complete bool) {
 	c := &r.running
@@ -173,7 +168,8 @@ func (r *Recorder) endWithOneKey(ctx *call.Context, complete bool) {
 	if !replacesValue(commands) {
 		ref, found := ctx.DB.Find(c.key)
 		renewed := c.deadline != 0 && (ref.Deadline() == 0 || ref.Deadline() > c.deadline)
-		if !found || (renewed && ctx.DB.Size(ref) <= maxRenewed) {
+		whole := !found || (renewed && r.renew(c.key, ctx.DB.Size(ref), c.deadline))
+		if whole {
 			r.Changed(ctx.DBNumber, c.key)
 			return
 		}

@@ -10,6 +10,8 @@ type savepoint struct {
 	// The keys that were postponed already, by earlier commands of the unit.
 	spent int64
 	keys  []changedKey
+
+	renewed []renewal // the keys that were renewed since, and when each was due before; 0 if it was not waiting
 }
 
 // BeginSavepoint remembers the end of the feed for Rollback. It must be called between two commands.
@@ -31,6 +33,7 @@ func (r *Recorder) Rollback() {
 	w.Frames = w.Frames[:s.end-w.Offset]
 	w.History = s.history
 	r.running.forget()
+	r.undoRenewals()
 	r.postponed = postponed{spent: s.spent}
 	for _, k := range s.keys {
 		r.postponed.add(k.db, k.name)

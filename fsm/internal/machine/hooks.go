@@ -81,8 +81,8 @@ type Hooks struct {
 	// Fork fills in the component's section of fork, which is a copy of the state for long reads (state.State.Fork). It need only include
 	// what the given calls may read. It runs under the read lock, in one goroutine at a time.
 	Fork func(fork *state.State, calls []Call)
-	// Saving is called before a snapshot is written. It runs without the lock, and may wait for the disk.
-	Saving func()
+	// Saving is called before a snapshot is written. It runs without the lock, and may wait for the disk. An error makes the snapshot fail.
+	Saving func() error
 	// CheckState checks a snapshot before it is restored. It runs without the lock.
 	CheckState func(next *state.State) error
 	// Unloaded is called after the keys have been dropped to make room for a snapshot.

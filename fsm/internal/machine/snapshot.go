@@ -38,7 +38,9 @@ func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err e
 	m.beginSaving(v)
 	m.saving.last = frozenState.Index
 	write = func(w io.Writer) error {
-		m.callHooks(func(h *Hooks) func() { return h.Saving })
+		if err := m.prepareSaving(); err != nil {
+			return err
+		}
 		if err := v.Write(w); err != nil {
 			return err
 		}
@@ -46,6 +48,18 @@ func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err e
 		return nil
 	}
 	return write, func() { m.Release(v) }, nil
+}
+
+// prepareSaving calls the hook Saving of each component, until one fails.
+func (m *Machine) prepareSaving() error {
+	for i := range m.hooks {
+		if prepare := m.hooks[i].Saving; prepare != nil {
+			if err := prepare(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // Saving reports whether a snapshot or an export is being written, and returns the index of the latest snapshot that has been begun.

@@ -189,9 +189,13 @@ func (k *sink) SkipFrom(offset uint64) {
 	k.checked = true
 }
 
-// Sync implements changefeed.Sink.
-func (k *sink) Sync() {
+// Sync implements changefeed.Sink. The store logs a failure.
+func (k *sink) Sync() { _ = k.TrySync() }
+
+// TrySync is like Sync, but reports a failure; see changefeed.Sink.
+func (k *sink) TrySync() error {
 	if st := k.service.storeOf(k.group); st != nil {
-		st.Sync()
+		return st.Sync()
 	}
+	return nil
 }

@@ -87,7 +87,7 @@ func (s *Service) fillGroup(group int, st *store.Store, h changefeed.Head) {
 		filled = filled || err == nil
 	}
 	if filled {
-		st.Sync()
+		_ = st.Sync() // other nodes have the frames too, and the next snapshot tries again
 	}
 }
 

@@ -3,7 +3,6 @@ package simulator
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -46,10 +45,6 @@ func (w *world) failDisk(i *inject.Injector) {
 	n := i.Minority()[0]
 	m := machineOf(n)
 	t := drawFailure(i)
-	if len(i.Nodes) == 1 { // a node repairs its change feed from other nodes, so the only copy can be lost
-		matches := t.matches
-		t.matches = func(e event) bool { return matches(e) && !strings.HasPrefix(e.path, "data/changes") }
-	}
 	t.act = func(_ *process, e event) error {
 		w.Journal.Note("an I/O error on %s: %v", n.ID, e)
 		w.paths.add(pathIOError)

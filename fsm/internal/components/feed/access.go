@@ -20,7 +20,11 @@ func Access(m *machine.Machine) ChangeFeed { return ChangeFeed{m} }
 func (f ChangeFeed) SetSink(s changefeed.Sink) { Of(f.machine).recorder.Sink = s }
 
 // Sync tells the sink to make the feed durable, up to the last entry that was applied. It waits for the disk.
-func (f ChangeFeed) Sync() { Of(f.machine).sync() }
+// It ignores errors.
+func (f ChangeFeed) Sync() { _ = f.TrySync() }
+
+// TrySync is like Sync, but returns an error if the feed is not durable. The log must then be kept.
+func (f ChangeFeed) TrySync() error { return Of(f.machine).sync() }
 
 // KeepMillis returns how long changes are kept, or 0 if the feed is off. It takes no lock.
 func (f ChangeFeed) KeepMillis() int64 {

@@ -6,6 +6,7 @@
 package feed
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/redraftdb/redraft/fsm/changefeed"
@@ -151,10 +152,17 @@ func (f *Feed) due() int64 {
 	return extentOf(st).Due(retention(&st.Settings))
 }
 
-func (f *Feed) sync() {
-	if f.recorder.Sink != nil {
-		f.recorder.Sink.Sync()
+func (f *Feed) sync() error {
+	switch sink := f.recorder.Sink.(type) {
+	case nil:
+	case interface{ TrySync() error }:
+		if err := sink.TrySync(); err != nil {
+			return fmt.Errorf("the change feed cannot be saved: %w", err)
+		}
+	default:
+		sink.Sync()
 	}
+	return nil
 }
 
 func (f *Feed) keyChanged(c machine.KeyChange) {
@@ -188,6 +196,7 @@ func (f *Feed) databasesChanged(c machine.DatabaseChange) {
 			r.Swapped(c.DB, c.Other)
 		}
 	case machine.SlotsLost:
+		r.RecordRenewedIn(st.Ownership.Outgoing.Slots)
 		r.Mark(changefeed.Gave, st.Ownership.Group, st.Ownership.LastAttempt)
 	case machine.SlotsGained:
 		r.Mark(changefeed.Took, c.Attempt.From, c.Attempt.Number)

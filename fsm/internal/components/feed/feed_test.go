@@ -3,11 +3,14 @@ package feed_test
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/logitem"
@@ -61,6 +64,70 @@ func TestFeedRepeatsTheDeadlineOfAHashWithExpiringFields(t *testing.T) {
 		EXPIRE h 8 → PEXPIREAT h 1700000008000
 		HSET h a 3; HSET h a 4 → HSET h a 3, PEXPIREAT h 1700000008000; HSET h a 4
 		HSET g a 1; HEXPIRE g 1 FIELDS 1 a; HSET g b 1 → HSET g a 1; HSET g a 1, HPEXPIREAT g 1700000001000 FIELDS 1 a; HSET g b 1`)
+}
+
+// A late consumer has deleted a key at its old deadline. The feed repeats a large value before that time, once for all renewals.
+func TestFeedRepeatsALargeRenewedValue(t *testing.T) {
+	t.Parallel()
+	l := newFeedLog(t)
+	large := strings.Repeat("x", 20_000)
+	text := func() string { return strings.ReplaceAll(l.Text(), large, "large") }
+	l.Ask("HSET", "h", "f", large)
+	l.Take()
+	l.ExpectOutput(text, `
+		EXPIRE h 10; EXPIRE h 20; EXPIRE h 30 → PEXPIREAT h 1700000010000; PEXPIREAT h 1700000020000; PEXPIREAT h 1700000030000
+		+4999; SWAPDB 0 1 → swap SWAPDB 0 1`)
+	l.Restart()
+	fsm.ChangeFeedOf(l.M).SetSink(l)
+	if due := l.M.Due(); due != 1700000005000 {
+		t.Errorf("the machine is due at %d", due)
+	}
+	l.ExpectOutput(text, `
+		+1 → db1 DEL h, HSET h f large, PEXPIREAT h 1700000030000
+		SWAPDB 0 1; PERSIST h; +20000 → swap SWAPDB 0 1; PERSIST h; DEL h, HSET h f large
+		EXPIRE h 1; EXPIRE h 2; DEL h; +1000 → PEXPIREAT h 1700000026000; PEXPIREAT h 1700000027000; DEL h`)
+}
+
+// The group that takes a key does not know that it was renewed.
+func TestRenewedValueIsRepeatedBeforeItMoves(t *testing.T) {
+	t.Parallel()
+	l := newFeedLog(t)
+	l.Ask("SET", "k", strings.Repeat("x", 20_000), "EX", "100")
+	l.Ask("PERSIST", "k")
+	l.Take()
+	machinetest.MoveSlots(l.Log, machinetest.NewDataLog(l.Log, 1), machinetest.SlotsOf("k"))
+	if records := l.Take(); len(records) != 2 || string(records[0].Key) != "k" || records[1].Kind != changefeed.Gave {
+		t.Errorf("the feed has %d records, want the value and the marker of the move", len(records))
+	}
+}
+
+func TestRenewalIsRolledBack(t *testing.T) {
+	t.Parallel()
+	l := newFeedLog(t, fsm.Setting{Name: "lua-max-steps", Value: "100000"})
+	l.Ask("SET", "k", strings.Repeat("x", 20_000), "EX", "10")
+	l.Ask("EVAL", "redis.call('PERSIST', 'k') while true do end", "0")
+	if due := l.M.Due(); due < l.Stamp+10_000 {
+		t.Errorf("the machine is due in %d ms", due-l.Stamp)
+	}
+}
+
+type failingSink struct{ *machinetest.FeedLog }
+
+func (failingSink) TrySync() error { return io.ErrShortWrite }
+
+// After a snapshot the log is deleted, and nothing could produce the changes again.
+func TestSnapshotNeedsADurableFeed(t *testing.T) {
+	t.Parallel()
+	l := newFeedLog(t)
+	fsm.ChangeFeedOf(l.M).SetSink(failingSink{l})
+	write, release, err := l.M.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	if err := write(io.Discard); !errors.Is(err, io.ErrShortWrite) {
+		t.Errorf("the snapshot has ended with %v", err)
+	}
 }
 
 func TestFeedBytes(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -20,14 +21,20 @@ var (
 	errNoRoom  = errors.New("the rest of the disk is needed for the log; lower changes-keep-bytes, or enlarge the disk")
 )
 
-// A file holds the frames of a range of the feed. It is open only while it is in use. The lock of its Store guards end, checked and synced.
+// A file holds the frames of a range of the feed. It is open only while it is in use. The lock of its Store guards the fields that change.
 type file struct {
 	disk       fileutil.Disk
 	path       string
 	start, end uint64
 	checked    bool // the file is known to be intact: this process has written or read all of it
-	synced     bool
+
+	unsynced uint64 // the first offset that may not be durable, or allSynced
+	// doubtful says that a sync of the frames from unsynced on may have failed. Linux then keeps them readable for a while, but no later
+	// sync writes them.
+	doubtful bool
 }
+
+const allSynced = math.MaxUint64
 
 const (
 	suffix     = ".feed"
@@ -36,7 +43,7 @@ const (
 
 func (s *Store) newFile(start, end uint64) *file {
 	name := fmt.Sprintf("%0*d%s", nameDigits, start, suffix)
-	return &file{disk: s.disk, path: filepath.Join(s.dir, name), start: start, end: end, synced: true}
+	return &file{disk: s.disk, path: filepath.Join(s.dir, name), start: start, end: end, unsynced: allSynced}
 }
 
 func parseName(name string) (start uint64, ok bool) {
@@ -55,6 +62,30 @@ func (f *file) append(frames []byte) error {
 	if err == nil {
 		f.end += uint64(len(frames))
 	}
+	return err
+}
+
+// rewriteIfDoubtful overwrites doubtful frames with themselves, so that the next sync writes them.
+func (f *file) rewriteIfDoubtful() error {
+	if !f.doubtful {
+		return nil
+	}
+	out, err := f.openForWriting()
+	if err != nil {
+		return err
+	}
+	buf := make([]byte, tailBytes)
+	for at := f.unsynced; at < f.end && err == nil; {
+		var frames []byte
+		frames, err = f.read(at, f.end, buf)
+		if len(frames) == 0 { // the rest is damaged, which the next reader finds out
+			break
+		}
+		_, err = out.WriteAt(frames, int64(at-f.start))
+		at += uint64(len(frames))
+	}
+	err = errors.Join(err, out.Close())
+	f.doubtful = err != nil
 	return err
 }
 

@@ -3,7 +3,8 @@
 // A feed consists of the same bytes on all nodes (package changefeed), so a Store is a set of byte ranges of the feed. It keeps no state
 // besides its files, each of which is named for its first offset. Frames that it already has are ignored, whether the machine repeats them
 // after a restart or another node sends them. Damaged data is truncated. That leaves a gap, as a snapshot from the leader does, and the
-// caller fills gaps from other nodes. So no failure of a Store stops the node.
+// caller fills gaps from other nodes. So no failure of a Store stops the node. There may be no other node, so Sync
+// reports a failure, and the caller keeps the log from which a restart produces the frames again.
 package store
 
 import (
@@ -12,7 +13,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -45,6 +45,9 @@ type Store struct {
 	tailAt   uint64
 	segment  uint64 // the tail's segment; see changefeed.Sink
 	modified time.Time
+
+	dropping    bool // frames were dropped because they could not be written, and no write has succeeded since
+	dirUnsynced bool // the directory has to be synced even if no file has
 }
 
 // open lists the files of a directory, which need not exist.
@@ -83,11 +86,12 @@ func (s *Store) warn(err error) {
 func (s *Store) Append(segment, offset uint64, frames []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// The tail is flushed first, so that a consumer that keeps up finds the new frames in memory.
+	// The tail is flushed first, so that a consumer that keeps up finds the new frames in memory. Sync reports a lasting failure.
 	if segment != s.segment || offset != s.tailEnd() || len(s.tail)/tailBytes != (len(s.tail)+len(frames))/tailBytes {
-		s.flush()
+		_ = s.flush()
 	}
 	if offset != s.tailEnd() || len(s.tail) > maxTail {
+		s.dropping = s.dropping || len(s.tail) > 0
 		s.tailAt = offset
 		s.tail = nil
 	}
@@ -98,14 +102,16 @@ func (s *Store) Append(segment, offset uint64, frames []byte) {
 func (s *Store) tailEnd() uint64 { return s.tailAt + uint64(len(s.tail)) }
 
 // flush moves the tail to the files. If that fails, the tail stays for the next attempt. The caller holds mu.
-func (s *Store) flush() {
+func (s *Store) flush() error {
 	s.dropOtherHistory()
 	err := s.put(s.segment, s.tailAt, s.tail)
 	s.warn(err)
 	if err == nil {
 		s.tailAt = s.tailEnd()
 		s.tail = s.tail[:0]
+		s.dropping = false
 	}
+	return err
 }
 
 // dropOtherHistory truncates the files at the start of the tail, if their contents contradict the tail. That happens when the disks were
@@ -125,23 +131,22 @@ func (s *Store) dropOtherHistory() {
 	}
 }
 
-// DropFrom durably discards the stored frames at and after offset.
+// DropFrom discards the frames at and after offset. If that cannot be made durable now, the next Sync tries again.
 func (s *Store) DropFrom(offset uint64) {
 	s.truncate(offset)
-	s.Sync()
-	if err := s.disk.Sync(s.dir); !errors.Is(err, fs.ErrNotExist) { // for the files that were deleted
-		s.warn(err)
-	}
+	_ = s.Sync()
 }
 
 func (s *Store) truncate(offset uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.flush()
+	s.tail = s.tail[:min(s.tailEnd(), max(s.tailAt, offset))-s.tailAt]
+	s.dirUnsynced = true // for the files that are deleted
 	for _, f := range s.files {
 		if f.end > offset {
 			f.end = max(f.start, offset)
-			f.checked, f.synced = false, false
+			f.checked = false
+			f.unsynced = min(f.unsynced, f.end)
 			s.warn(s.disk.Truncate(f.path, int64(f.end-f.start)))
 		}
 	}
@@ -184,6 +189,7 @@ func (s *Store) put(segment, offset uint64, frames []byte) error {
 			continue
 		case f != nil && f.end > offset:
 			n = min(n, f.end-offset)
+			f.doubtful = true // an earlier process may have failed to sync these frames
 		case !s.hasRoom(int64(n)):
 			return errNoRoom
 		default:
@@ -197,7 +203,8 @@ func (s *Store) put(segment, offset uint64, frames []byte) error {
 				return err
 			}
 		}
-		f.synced, s.modified = false, time.Now() // even existing frames may be unsynced, if a killed process wrote them
+		f.unsynced = min(f.unsynced, offset)
+		s.modified = time.Now()
 		offset += n
 		frames = frames[n:]
 	}
@@ -328,34 +335,6 @@ func (s *Store) gap(offset uint64) (gapStart, gapEnd uint64, unchecked *file) {
 			return gapStart, gapEnd, unchecked
 		}
 	}
-}
-
-// Sync makes the frames durable; see changefeed.Sink. Other goroutines can use the store while it waits for the disk.
-func (s *Store) Sync() {
-	s.syncing.Lock()
-	defer s.syncing.Unlock()
-	paths := s.takeUnsynced()
-	if len(paths) > 0 {
-		paths = append(paths, s.dir, filepath.Dir(s.dir), filepath.Dir(filepath.Dir(s.dir)))
-	}
-	for _, path := range paths {
-		if err := s.disk.Sync(path); !errors.Is(err, fs.ErrNotExist) { // Trim may have deleted a file
-			s.warn(err)
-		}
-	}
-}
-
-func (s *Store) takeUnsynced() (paths []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.flush()
-	for _, f := range s.files {
-		if !f.synced {
-			paths = append(paths, f.path)
-			f.synced = true
-		}
-	}
-	return paths
 }
 
 // Trim deletes the files that end at or before offset.

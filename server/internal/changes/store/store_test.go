@@ -2,10 +2,13 @@ package store
 
 import (
 	"bytes"
+	"io/fs"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
@@ -95,7 +98,7 @@ func TestRandomHistories(t *testing.T) {
 				s = openQuietly(dir)
 			}
 		}
-		s.takeUnsynced()
+		_, _ = s.takeUnsynced()
 		readAll(t, s, feed)
 		s = openQuietly(dir)
 		if readAll(t, s, feed) > 0 || s.Lacks(0, uint64(len(feed))) > 0 {
@@ -123,13 +126,14 @@ func TestFailedWriteIsRepeated(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Append(0, 0, feed[:offsets[5]])
-	s.Sync()
+	if s.Sync() == nil {
+		t.Error("Sync hides the error")
+	}
 	if err := os.Remove(dir); err != nil {
 		t.Fatal(err)
 	}
 	s.Append(0, offsets[5], feed[offsets[5]:])
-	s.Sync()
-	if readAll(t, openQuietly(dir), feed) > 0 {
+	if s.Sync() != nil || readAll(t, openQuietly(dir), feed) > 0 {
 		t.Error("the files lack a part")
 	}
 }
@@ -167,5 +171,112 @@ func TestAppendDoesNotSync(t *testing.T) {
 	s.Append(offsets[1], offsets[1], feed[offsets[1]:]) // a new segment
 	if len(filesIn(dir)) == 0 || files.syncs > 0 {
 		t.Errorf("%d files and %d syncs, want files and no syncs", len(filesIn(dir)), files.syncs)
+	}
+}
+
+// A faultyDisk is the system's FS, with operations that fail on request. Like Linux, it never again writes the bytes of a failed sync,
+// unless they are overwritten.
+type faultyDisk struct {
+	fileutil.Disk
+	failWrites, failSyncs bool
+
+	dirty, durable map[int64]byte // the bytes of the only file, by position
+}
+
+func newFaultyDisk() *faultyDisk {
+	return &faultyDisk{dirty: map[int64]byte{}, durable: map[int64]byte{}}
+}
+
+func (d *faultyDisk) open(dir string) *Store {
+	return open(fileutil.NewDisk(d), dir, quiet(), func(int64) bool { return true })
+}
+
+type faultyFile struct {
+	fileutil.File
+	disk *faultyDisk
+}
+
+func (d *faultyDisk) OpenFile(name string, flag int, perm fs.FileMode) (fileutil.File, error) {
+	f, err := d.Disk.OpenFile(name, flag, perm)
+	return faultyFile{f, d}, err
+}
+
+func (f faultyFile) WriteAt(b []byte, at int64) (int, error) {
+	if f.disk.failWrites {
+		return 0, syscall.EIO
+	}
+	for i, c := range b {
+		f.disk.dirty[at+int64(i)] = c
+	}
+	return f.File.WriteAt(b, at)
+}
+
+func (d *faultyDisk) Sync(name string) error {
+	if filepath.Ext(name) != suffix {
+		return nil
+	}
+	defer clear(d.dirty)
+	if d.failSyncs {
+		return syscall.EIO
+	}
+	maps.Copy(d.durable, d.dirty)
+	return nil
+}
+
+// TestSyncSucceedsOnlyWhenFramesAreDurable: the caller deletes the log after a successful Sync.
+func TestSyncSucceedsOnlyWhenFramesAreDurable(t *testing.T) {
+	t.Parallel()
+	feed, _ := testFeed(rand.New(rand.NewPCG(1, 0)), 3)
+	for _, c := range []struct{ failWrites, failSyncs, restart bool }{{true, false, false}, {false, true, false}, {false, true, true}} {
+		disk, dir := newFaultyDisk(), t.TempDir()
+		disk.failWrites, disk.failSyncs = c.failWrites, c.failSyncs
+		s := disk.open(dir)
+		s.Append(0, 0, feed)
+		if s.Sync() == nil {
+			t.Errorf("%+v: Sync hides the error", c)
+		}
+		disk.failWrites, disk.failSyncs = false, false
+		if c.restart {
+			clear(disk.dirty) // the process was killed immediately after the failure
+			s = disk.open(dir)
+			s.Append(0, 0, feed)
+		}
+		if err := s.Sync(); err != nil || len(disk.durable) != len(feed) {
+			t.Errorf("%+v: Sync returns %v, and %d of %d bytes are durable", c, err, len(disk.durable), len(feed))
+		}
+	}
+}
+
+// TestSyncGivesUp: a feed that cannot be stored must not keep the log from being compacted for ever.
+func TestSyncGivesUp(t *testing.T) {
+	t.Parallel()
+	full := open(fileutil.Disk{}, t.TempDir(), quiet(), func(int64) bool { return false })
+	full.Append(0, 0, []byte("frames"))
+	if err := full.Sync(); err != nil {
+		t.Errorf("with a full disk, Sync returns %v", err)
+	}
+	disk := newFaultyDisk()
+	disk.failWrites = true
+	broken := disk.open(t.TempDir())
+	broken.Append(0, 0, make([]byte, maxTail+1))
+	broken.Append(0, maxTail+1, []byte("frames"))
+	if err := broken.Sync(); err != nil {
+		t.Errorf("after frames were dropped, Sync returns %v", err)
+	}
+}
+
+// TestDropFromWhileWritesFail: the frames of a script that is rolled back disappear, and the earlier ones stay.
+func TestDropFromWhileWritesFail(t *testing.T) {
+	t.Parallel()
+	feed, offsets := testFeed(rand.New(rand.NewPCG(1, 0)), 3)
+	disk, dir := newFaultyDisk(), t.TempDir()
+	s := disk.open(dir)
+	disk.failWrites = true
+	s.Append(0, 0, feed)
+	s.DropFrom(offsets[1])
+	s.Append(0, offsets[1], feed[offsets[1]:offsets[2]])
+	disk.failWrites = false
+	if err := s.Sync(); err != nil || len(disk.durable) != int(offsets[2]) {
+		t.Errorf("Sync returns %v, and %d bytes are durable instead of %d", err, len(disk.durable), offsets[2])
 	}
 }
