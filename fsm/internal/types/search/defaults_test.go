@@ -103,6 +103,26 @@ func TestMistypedField(t *testing.T) {
 	}
 }
 
+// TestSortKeepsAllRowsForLaterSteps: the default of ten rows is the first page of a reply, and must not falsify a group or end a cursor.
+func TestSortKeepsAllRowsForLaterSteps(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLogAt(t, call.LevelDefaults-1)
+	l.Says("OK", "FT.CREATE i SCHEMA n NUMERIC SORTABLE")
+	for n := range 25 {
+		l.Ask("HSET", fmt.Sprint("k", n), "n", fmt.Sprint(n))
+	}
+	const sorted, counted = "FT.AGGREGATE i * SORTBY 1 @n", " GROUPBY 0 REDUCE COUNT 0 AS rows"
+	l.Says(`"10"`, sorted+counted)
+	l.Apply(nil, fsm.SetLevel(call.LevelDefaults))
+	l.Says(`"25"`, sorted+counted)
+	l.Says(`"10"`, sorted+" MAX 10"+counted)
+	for line, want := range map[string]int{sorted: 10, sorted + " WITHCURSOR": 25, sorted + " LIMIT 0 3 WITHCURSOR": 3} {
+		if got := strings.Count(l.Ask(strings.Fields(line)...), `"n"`); got != want {
+			t.Errorf("%s: %d rows, want %d", line, got, want)
+		}
+	}
+}
+
 // TestPhrasesAcrossLines compares random phrases with a model: a document matches with its line breaks, or without them.
 func TestPhrasesAcrossLines(t *testing.T) {
 	t.Parallel()

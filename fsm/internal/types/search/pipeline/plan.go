@@ -204,6 +204,16 @@ func (p *Plan) Limit(offset, count int) {
 		p.pushWindow()
 	}
 	p.window.offset, p.window.count = offset, count
+	p.window.byDefault = false
+}
+
+// LiftDefaultLimits lets the sorts that the plan has so far keep all rows, unless they were given a limit.
+func (p *Plan) LiftDefaultLimits() {
+	for _, s := range p.stages {
+		if w, ok := s.(*window); ok && w.byDefault {
+			w.count = MaxLimit
+		}
+	}
 }
 
 // Restrict limits the stages that the plan has so far. No sort or limit reaches past the first maxRows rows, and a GROUPBY fails if it
@@ -220,9 +230,9 @@ func (p *Plan) Restrict(maxRows, maxGroups int) {
 }
 
 func (p *Plan) pushWindow() {
-	w := &window{count: DefaultLimit}
+	w := &window{count: DefaultLimit, byDefault: true}
 	if p.window != nil {
-		w.count = p.window.count
+		w.count, w.byDefault = p.window.count, p.window.byDefault
 	}
 	p.window = w
 	p.push(w)

@@ -80,6 +80,8 @@ func (f *formula) run(t Table, b *Budget) (Table, error) {
 
 // A window is the stage of SORTBY and LIMIT.
 type window struct {
+	byDefault bool // the query has not set count
+
 	keys          []SortKey
 	offset, count int
 }

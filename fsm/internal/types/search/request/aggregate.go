@@ -76,6 +76,9 @@ func parseAggregate(a *arguments) *aggregate {
 		}
 		a.fail(g.plan.Err())
 	}
+	if g.cursor != nil && a.settings.Level >= call.LevelDefaults { // the client asks for all rows, in pages
+		g.plan.LiftDefaultLimits()
+	}
 	g.planItems(a)
 	g.restrict(a.settings, a.settings.AggregateResults)
 	if a.settings.production() && g.cursor == nil {
@@ -185,6 +188,9 @@ func (r *retrieval) parseGroup(a *arguments) {
 	var reductions []pipeline.Reduction
 	for a.accept("REDUCE") {
 		reductions = append(reductions, parseReduction(a))
+	}
+	if a.settings.Level >= call.LevelDefaults { // nothing in the reply would show that the groups lack rows
+		r.plan.LiftDefaultLimits()
 	}
 	r.plan.Group(properties, reductions)
 }
