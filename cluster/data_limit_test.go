@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestDataLimit: the leader knows the smallest limit of the voters that answer.
+// TestDataLimit: the leader knows the smallest limit of the members that answer.
 func TestDataLimit(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newTestCluster(t, 1, avoidElections)
@@ -22,7 +22,6 @@ func TestDataLimit(t *testing.T) {
 			t.Helper()
 			redistest.Eventually(t, "the leader to know the limit", func() bool { got, _ := leader.DataLimit(0); return got == want })
 		}
-		add(1, true)
 		add(0, false)
 		add(9<<30, false)
 		expect(9 << 30)
@@ -30,5 +29,7 @@ func TestDataLimit(t *testing.T) {
 		expect(5 << 30)
 		small.kill()
 		expect(9 << 30)
+		add(3<<30, true)
+		expect(3 << 30)
 	})
 }

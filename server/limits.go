@@ -22,7 +22,8 @@ type clientLimits struct {
 // connOptions returns the options of a new client connection.
 func (l *clientLimits) connOptions() *resp.Options {
 	bytes := l.byteCounters()
-	return &resp.Options{Limits: &l.input, Received: &bytes.Received, Sent: &bytes.Sent, OnClose: l.connClosed, NameLimits: true}
+	return &resp.Options{Limits: &l.input, Received: &bytes.Received, Sent: &bytes.Sent, OnClose: l.connClosed, NameLimits: true,
+		TakeMemory: l.node.Memory.Take}
 }
 
 // byteCounters returns the counters for the traffic of a new client connection. The number of connections so far picks the stripe, so

@@ -87,10 +87,8 @@ func testCgroupLimit(t *testing.T, attach func(testing.TB, *node)) {
 // sets the soft memory limit of the process.
 func TestEmptyValuesNeedMemory(t *testing.T) {
 	const size = 400 << 20
-	root := fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/\n")}, "cg/memory.max": {Data: fmt.Append(nil, int64(40<<30))},
-		"proc/self/mountinfo": {Data: []byte("30 22 0:26 / /cg rw - cgroup2 cgroup2 rw\n")}}
 	simulate(t, func(t testing.TB) {
-		n := startWith(t, Options{Config: config.New(), systemRoot: root}, fsm.NewestLevel)
+		n := startWith(t, Options{Config: config.New(), systemRoot: containerWith(40<<30, 0)}, fsm.NewestLevel)
 		n.srv.Attach(n.cluster)
 		n.srv.Ready()
 		c := n.dial()
@@ -105,6 +103,52 @@ func TestEmptyValuesNeedMemory(t *testing.T) {
 			t.Errorf("two values of %d bytes take only %d bytes of the room", size, taken)
 		}
 		c.expect("del sketch string", ":2")
+	})
+}
+
+// containerWith returns the files of a cgroup whose usage never changes.
+func containerWith(limit, used int64) fstest.MapFS {
+	return fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/\n")}, "cg/memory.max": {Data: fmt.Append(nil, limit)},
+		"cg/memory.stat":      {Data: fmt.Appendln(nil, "anon", used)},
+		"proc/self/mountinfo": {Data: []byte("30 22 0:26 / /cg rw - cgroup2 cgroup2 rw\n")}}
+}
+
+// TestBuffersNeedMemory: in a container that is about to be killed, long requests and replies fail, and short ones work. It is not
+// parallel, because the server sets the soft memory limit of the process.
+func TestBuffersNeedMemory(t *testing.T) {
+	simulate(t, func(t testing.TB) {
+		n := startWith(t, Options{Config: config.New(), systemRoot: containerWith(40<<30, 40<<30)}, fsm.NewestLevel)
+		n.srv.Attach(n.cluster)
+		n.srv.Ready()
+		c, long := n.dial(), strings.Repeat("x", 200_000)
+		c.expect("config set cgroup-memory-percent 0", "+OK")
+		c.expect("set k "+long[:50_000], "+OK")
+		c.expect("config set cgroup-memory-percent 90", "+OK")
+		c.expect("getrange k 0 0", "x")
+		c.expect("mget k k k", "-"+errs.RepliesWithoutMemory)
+		c = n.dial()
+		c.write(request("exists", long))
+		if got := c.read(); !strings.HasPrefix(got, "-OOM the request needs more memory") {
+			t.Errorf("got %.100s", got)
+		}
+	})
+}
+
+// TestGroupsShareTheRoom: all groups of a node can store what they are allowed to at the same time. It is not parallel, because the server
+// sets the soft memory limit of the process.
+func TestGroupsShareTheRoom(t *testing.T) {
+	const limit = 40 << 30
+	simulate(t, func(t testing.TB) {
+		n := startWith(t, Options{Config: config.New(), systemRoot: containerWith(limit, 0)}, fsm.NewestLevel)
+		_, spread := attachThreeGroups(n)
+		spread()
+		var allowed int64
+		for _, g := range n.srv.groups.HostedGroups() {
+			allowed += n.srv.DataLimit(g.Number)
+		}
+		if allowed > limit || allowed < limit/2 {
+			t.Errorf("the groups may grow to %d bytes together, and the limit is %d", allowed, limit)
+		}
 	})
 }
 

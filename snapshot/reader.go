@@ -66,6 +66,7 @@ type Reader struct {
 	pairs                     pairCheck
 
 	progress    func(bytes int) // see Progress
+	expanding   func(bytes int) // see BeforeExpanding
 	peekedUntil int64           // the offset up to which PeekKeys has looked
 
 	templates  map[uint64]fieldNames // by id; never iterated
@@ -81,6 +82,10 @@ type Reader struct {
 // came after version 10, each member or field in a listpack. The function may panic to stop reading. The Reader must not be used after
 // that.
 func (r *Reader) Progress(read func(bytes int)) { r.progress = read }
+
+// BeforeExpanding sets a function that is called before memory is allocated for a compressed string, with its expanded length. The function
+// may panic like that of Progress.
+func (r *Reader) BeforeExpanding(expand func(bytes int)) { r.expanding = expand }
 
 // AllowStrings raises Limits.String to at least the given number of bytes. It is meant for the Reader of a DUMP payload, which always
 // starts with the default limit.

@@ -219,5 +219,8 @@ func (r *Reader) appendLZF(dst []byte) ([]byte, error) {
 	if got, ok := lzfSize(src); !ok || uint64(got) != size {
 		return dst, r.corrupt("a compressed string that does not expand to its length, %d", size)
 	}
+	if r.expanding != nil {
+		r.expanding(int(size))
+	}
 	return lzfExpand(bigcopy.Grow(dst, int(size)), src), nil
 }

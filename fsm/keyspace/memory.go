@@ -20,7 +20,7 @@ const tablesSize = slotCount * 40
 // MemoryUse says how much memory databases take, in bytes.
 type MemoryUse struct {
 	Data    int64 // keys and values
-	Tables  int64 // the tables by which keys are found
+	Tables  int64 // the tables by which keys are found, and other indexes that differ between nodes
 	Expires int64 // the indexes of deadlines
 	Pending int64 // deleted but not freed yet, because a view sees it or it is freed lazily
 
@@ -45,7 +45,7 @@ func (u *MemoryUse) Add(o MemoryUse) {
 func (db *Database) MemoryUse() MemoryUse {
 	u := MemoryUse{
 		Data:    db.cellBytes() - db.lazyFree.bytes + db.objects.bytes + db.tags.bytes,
-		Tables:  tableEntrySize * int64(db.keys),
+		Tables:  tableEntrySize*int64(db.keys) + db.objects.cached,
 		Expires: deadlineSize*int64(db.storedExpires()) + fieldIndexSize*int64(len(db.fields.at)),
 		Pending: db.mem.RetiredBytes + db.lazyFree.bytes + db.objects.retiredBytes,
 	}
@@ -87,7 +87,8 @@ func (db *Database) Size(ref Ref) int64 {
 			// Avoid it.size here. It calls CellBytes, whose result changes when the value is forked, so a view must not call it.
 			n += objectSize + int64(len(it.key)) + l.Bytes() + tagsSize(db.Key(ref), tagsOf(l))
 		} else {
-			n += it.size()
+			size, _ := it.size()
+			n += size
 		}
 	}
 	return n

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
 // objects holds the keys and values that do not fit in a record. A value is a []byte for a long string or a listpack, and a value.Large
@@ -21,6 +22,7 @@ type objects struct {
 	bytes        int64 // memory of the objects outside the arena
 	retiredBytes int64 // the same, for objects that only a view sees
 	unallocated  int64 // the part of bytes that takes no memory yet; see value.Sparse
+	cached       int64 // memory in addition to bytes, which differs between nodes; see stream.Stream.Sizes
 }
 
 type object struct {
@@ -29,6 +31,7 @@ type object struct {
 	bytes int64 // its share of objects.bytes
 
 	unallocated int64 // its share of objects.unallocated
+	cached      int64 // its share of objects.cached
 
 	forkedIn uint64 // the generation in which WritableModule last forked the value for a savepoint
 }
@@ -36,33 +39,39 @@ type object struct {
 // objectSize is the memory of an object without its key and its value.
 const objectSize = 48
 
-// size returns roughly how many bytes an object takes outside the arena.
-func (it *object) size() int64 {
-	n := objectSize + int64(len(it.key))
+// size returns roughly how many bytes an object takes outside the arena, and how many more its caches take.
+func (it *object) size() (n, cached int64) {
+	n = objectSize + int64(len(it.key))
 	switch v := it.value.(type) {
 	case []byte:
 		n += int64(len(v))
+	case *stream.Stream:
+		var contents int64
+		contents, cached = v.Sizes()
+		n += contents - v.CellBytes()
 	case value.Large:
 		n += v.Bytes() - v.CellBytes()
 	}
-	return n
+	return n, cached
 }
 
 // count measures an object, and adds it to the sums.
 func (o *objects) count(it *object) {
-	it.bytes = it.size()
+	it.bytes, it.cached = it.size()
 	it.unallocated = 0
 	if v, ok := it.value.(value.Sparse); ok {
 		it.unallocated = v.Unallocated()
 	}
 	o.bytes += it.bytes
 	o.unallocated += it.unallocated
+	o.cached += it.cached
 }
 
 // uncount reverses count.
 func (o *objects) uncount(it *object) {
 	o.bytes -= it.bytes
 	o.unallocated -= it.unallocated
+	o.cached -= it.cached
 }
 
 // resized updates the memory count after object n was changed in place.

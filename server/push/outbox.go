@@ -36,6 +36,10 @@ type Client interface {
 //
 // A session that waits, for example in BLPOP, has called Release. Then the goroutine that makes the reply calls Fence.
 type Outbox struct {
+	// TakeMemory, if not nil, reports whether the node has memory for more bytes of a long backlog. If not, the client is cut off. It must
+	// be set before the first message.
+	TakeMemory func(bytes int64) bool
+
 	// Fatal receives the panics of goroutines that the Outbox has started. If it is nil, the panic propagates. Set it before the first use.
 	Fatal func(error)
 
@@ -104,13 +108,20 @@ func (o *Outbox) isClosed() bool { return o.closed || o.client.Closed() }
 // admits reports whether there is room for n more bytes. If there is not, it cuts the client off. The caller holds the mutex.
 func (o *Outbox) admits(n int) bool {
 	o.active.Store(true) // Enable is not called for a client that only receives another client's redirected invalidations
-	if !o.client.Overflows(n) {
+	if !o.client.Overflows(n) && o.hasMemory(n) {
 		return true
 	}
 	o.discard()
 	o.closed = true
 	o.client.CutOff()
 	return false
+}
+
+// hasMemory reports whether the node has the memory for n more bytes. The caller holds the mutex.
+func (o *Outbox) hasMemory(n int) bool {
+	const unchecked = 64 << 10 // bytes
+	const longest = 1 << 20    // bytes; a longer message is usually shared, and not copied
+	return o.TakeMemory == nil || o.size.Load() <= unchecked || o.TakeMemory(int64(min(n, longest)))
 }
 
 // push adds an encoded message, and copies it unless it is shared. The caller holds the mutex.

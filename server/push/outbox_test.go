@@ -138,3 +138,17 @@ func TestBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestBacklogNeedsMemory(t *testing.T) {
+	t.Parallel()
+	c := &testClient{room: 1 << 20}
+	o := NewOutbox(c)
+	o.TakeMemory = func(int64) bool { return false }
+	o.Hold()
+	o.PushBytes(make([]byte, 100_000))
+	early := c.cutOff
+	o.PushBytes([]byte("more"))
+	if early || !c.cutOff {
+		t.Errorf("cut off at the first message: %t; at the second: %t", early, c.cutOff)
+	}
+}

@@ -49,9 +49,26 @@ func (c *Conn) refuseInput() error {
 
 // overflow ends the input because of Limits.MaxQuery. contents describes what is in the query buffer, for the error text.
 func (c *Conn) overflow(contents string) {
+	c.dropInput("the query buffer limit was reached",
+		fmt.Sprintf("%d bytes of %s, and client-query-buffer-limit is %d", c.pendingBytes(), contents, c.options.Limits.Load().MaxQuery))
+}
+
+// takeMemory accounts for n bytes that have just been read, and ends the input if the server is running out of memory.
+func (c *Conn) takeMemory(n int) {
+	const unchecked = 64 << 10 // bytes
+	take := c.options.TakeMemory
+	if take == nil || c.pendingBytes() <= unchecked || take(int64(n)) {
+		return
+	}
+	c.starved = true
+	c.dropInput("the request needs more memory than this node has free", fmt.Sprintf("%d bytes were not executed", c.pendingBytes()))
+}
+
+// dropInput drops the commands that Commands has not returned, and all further input. problem and excess make up the client's error.
+func (c *Conn) dropInput(problem, excess string) {
 	f := &c.framer
-	f.fail("the query buffer limit was reached")
-	f.excess = fmt.Sprintf("%d bytes of %s, and client-query-buffer-limit is %d", c.pendingBytes(), contents, c.options.Limits.Load().MaxQuery)
+	f.fail(problem)
+	f.excess = excess
 	kept := f.start + min(c.pendingBytes(), maxErrorQuery)
 	bigbuf.Free(c.buf[kept:])
 	c.buf = c.buf[:kept]

@@ -44,7 +44,7 @@ func (c *Conn) readUpTo(limit int64) (gone bool) {
 	}
 	c.lent = true
 	defer func() { c.lent = false }()
-	for int64(c.pendingBytes()) < limit {
+	for int64(c.pendingBytes()) < limit && !c.overflowed {
 		n, _, err := c.receive()
 		if n == 0 || err != nil {
 			return err != nil
@@ -57,7 +57,7 @@ func (c *Conn) readUpTo(limit int64) (gone bool) {
 // up to 256 KiB, so that a pipeline is not cut where the query buffer happens to end. After an error it reports that there is more, and the
 // next call of Receive returns the error.
 func (c *Conn) ReceiveRest() (more bool) {
-	for c.authenticated.Load() && c.pendingBytes() < maxBuffer {
+	for c.authenticated.Load() && c.pendingBytes() < maxBuffer && !c.overflowed {
 		more, err := c.Receive()
 		if !more || err != nil {
 			return err != nil
@@ -114,6 +114,7 @@ func (c *Conn) receive() (n int, full bool, err error) {
 			c.options.Received.Add(int64(n))
 		}
 		c.fitSize(n, len(space))
+		c.takeMemory(n)
 	}
 	c.noteBuffer()
 	if errors.Is(err, syscall.EAGAIN) {

@@ -45,6 +45,8 @@ type Result struct {
 	Changes      uint64 // what INFO calls changes since the last save
 	Unfinished   bool   // a read should run again in an entry, to make a change; see machine.Call.Unfinished
 	Effects      Effects
+
+	WorkingMemory int64 // bytes; see Context.UseMemory
 }
 
 // A Handler runs a command. It writes exactly one reply to ctx.Out. The handler of a command that only reads changes nothing.

@@ -13,8 +13,12 @@ const MaxDrawn = 1 << 24
 // WorkNth returns the work of finding one of n elements by its number in canonical order.
 func WorkNth(n int) int64 { return 60 + int64(n/3000) }
 
-// SpendSample counts the work of random.Sample.
+// drawnBytes is roughly the memory of an element in a sample, or in the list from which it is drawn.
+const drawnBytes = 64
+
+// SpendSample counts the work and the memory of random.Sample.
 func (ctx *Context) SpendSample(n, count int) {
+	ctx.UseMemory(int64(count) * drawnBytes)
 	if random.FindsEach(n, count) {
 		ctx.Spend(int64(count) * WorkNth(n))
 	} else {
@@ -23,9 +27,13 @@ func (ctx *Context) SpendSample(n, count int) {
 }
 
 // DrawsFromList reports whether to copy the n elements of a table to a list before drawing count times with repetition, because that costs
-// less work. It always returns false below LevelSizes.
+// less work. It always returns false below LevelSizes. It counts the memory of the list.
 func (ctx *Context) DrawsFromList(n, count int) bool {
-	return ctx.HasLevelSizes() && int64(count)*(WorkNth(n)-WorkNth(0)) > int64(n)*WorkFind
+	copies := ctx.HasLevelSizes() && int64(count)*(WorkNth(n)-WorkNth(0)) > int64(n)*WorkFind
+	if copies {
+		ctx.UseMemory(int64(n) * drawnBytes)
+	}
+	return copies
 }
 
 // ParseDraw parses the count of HRANDFIELD or ZRANDMEMBER, and the optional word after it (WITHVALUES or WITHSCORES). hasWord is set

@@ -27,6 +27,16 @@ func (ctx *Context) GrowWorkingMemory(oldSize, newSize int64) {
 	ctx.NeedRoom(2 * newSize)
 }
 
+// UseMemory is like GrowWorkingMemory, but adds up the bytes that the command is about to allocate, and asks for just that sum. A caller
+// that appends to a slice includes the copy that growing it makes. In an entry, UseMemory has no effect below LevelDefaults.
+func (ctx *Context) UseMemory(bytes int64) {
+	before := ctx.Result.WorkingMemory
+	ctx.Result.WorkingMemory += bytes
+	if !ctx.Writing || ctx.State.Level >= LevelDefaults {
+		ctx.GrowWorkingMemory(before/2, ctx.Result.WorkingMemory/2)
+	}
+}
+
 // KeepReply is like GrowWorkingMemory, but for a reply of roughly the given size, which the command has not begun to write. The replies of
 // an entry or a transaction stay in memory until it ends, so their sum must fit. Replies to a script are not added to the sum, because the
 // script does its own accounting for those that it keeps.

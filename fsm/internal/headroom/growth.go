@@ -36,6 +36,7 @@ const limitedHead = "\x00\x04\x0fredraft-limited"
 //  6. From level 12 on, the replies to JSON reads and queries count until the entry ends (call.Context.KeepReply). In a script they become Lua
 //     values on every node, so the memory of a script is limited too.
 //  7. From level 12 on, a new token of RAFT ONCE needs room, because the leader cannot know the length of the reply that it keeps.
+//  8. From level 13 on, SORT, RESTORE and the other commands that build a large temporary result ask for room (call.Context.UseMemory).
 type Growth struct {
 	Limit      int64 // bytes; 0 for no limit
 	TokenLimit int64 // limits the total bytes of all RAFT ONCE tokens; 0 for no limit

@@ -39,9 +39,7 @@ func (r *reader) close() {
 	m := r.ctx.Machine
 	place := r.place // r may be reused before the function returns
 	defer place.Release()
-	if r.reserved > 0 {
-		m.reads.memory.Unreserve(r.reserved)
-	}
+	r.unreserve()
 	if r.view == nil {
 		m.mu.RUnlock()
 		r.pending = nil
@@ -57,9 +55,9 @@ func (r *reader) close() {
 	r.view.state.Databases = nil
 }
 
-// reserve implements call.Limiter.ReserveLocally. Contexts that no reader is using, as in Machine.Check, have no limit.
+// reserve implements call.Limiter.ReserveLocally. A context that no reader is using has no limit.
 func (r *reader) reserve(bytes, allocated int64) bool {
-	if r.pending == nil || r.ctx.Machine.reads.memory == nil || bytes <= r.reserved {
+	if r.ctx == nil || r.ctx.Machine.reads.memory == nil || bytes <= r.reserved {
 		return true
 	}
 	granted := r.ctx.Machine.reads.memory.Reserve(bytes-r.reserved, allocated)
@@ -67,6 +65,14 @@ func (r *reader) reserve(bytes, allocated int64) bool {
 		r.reserved = bytes
 	}
 	return granted
+}
+
+// unreserve gives back the reserved memory.
+func (r *reader) unreserve() {
+	if r.reserved > 0 {
+		r.ctx.Machine.reads.memory.Unreserve(r.reserved)
+		r.reserved = 0
+	}
 }
 
 // read runs commands, which share one budget, and returns how many were answered. It stops at a command that is refused. Unless

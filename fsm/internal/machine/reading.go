@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
 	"github.com/redraftdb/redraft/fsm/internal/turns"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -171,9 +172,18 @@ type ReadMemory interface {
 	Unreserve(bytes int64)
 }
 
-// LimitReadMemory makes JSON reads and searches reserve memory before large allocations, and reply with an OOM error if that fails. It must
-// be called before the first read.
+// LimitReadMemory makes reads reserve memory before large allocations, and reply with an OOM error if that fails. It must be called before
+// the first read.
 func (m *Machine) LimitReadMemory(memory ReadMemory) { m.reads.memory = memory }
+
+// LocalRoom returns by how many bytes the memory of this node may grow, if its ReadMemory has the method LastRoom, which tells that. No
+// entry may depend on the result.
+func (m *Machine) LocalRoom() int64 {
+	if memory, ok := m.reads.memory.(interface{ LastRoom() int64 }); ok {
+		return memory.LastRoom()
+	}
+	return headroom.UnlimitedRoom
+}
 
 // A readBatch contains the commands of one call of Read, and its progress.
 type readBatch struct {

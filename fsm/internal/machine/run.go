@@ -146,6 +146,7 @@ func (ctx *Context) runUnlimited(handler call.Handler, size int) (completed bool
 // handle runs a handler within the limits on work and memory. It has the same arguments and result as Run.
 func (ctx *Context) handle(handler call.Handler, size int) (completed bool) {
 	defer ctx.recoverStopped()
+	ctx.Result.WorkingMemory = 0
 	if ctx.caller != nil && ctx.view() != nil { // each command of a script has its own budget
 		ctx.Supervise(&ctx.caller.reader)
 	}
@@ -180,12 +181,20 @@ func (ctx *Context) Finish() {
 	}
 }
 
-// runCheck runs a checker. If the checker exceeds the work limit, the command is refused.
+// runCheck runs a checker. If the checker exceeds the work limit, the command is refused. If this node lacks the memory for the check, the
+// command passes: its handler repeats the check within the leader's limit.
 func (ctx *Context) runCheck(check call.Checker) (problem string) {
+	ctx.Result.WorkingMemory = 0
+	ctx.reader = reader{ctx: ctx}
+	defer ctx.reader.unreserve()
 	defer func() {
-		if ctx.Stopped != call.NotStopped {
-			ctx.Stopped = call.NotStopped
-			_ = recover()
+		why := ctx.Stopped
+		if why == call.NotStopped {
+			return
+		}
+		ctx.Stopped = call.NotStopped
+		_ = recover()
+		if why != call.NoRoom {
 			problem = ctx.overBudget()
 		}
 	}()

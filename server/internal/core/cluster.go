@@ -206,9 +206,9 @@ type Poller interface {
 
 // A DataLimiter is a Cluster whose members tell the leader how much memory they have for the data.
 type DataLimiter interface {
-	// DataLimit returns the smallest memory limit among the other voters of a group that this node leads, and the voter with that limit. It
+	// DataLimit returns the smallest memory limit among the other members of a group that this node leads, and the member with it. It
 	// returns 0 if there is no limit.
-	DataLimit(group int) (bytes int64, voter string)
+	DataLimit(group int) (bytes int64, member string)
 }
 
 // A MoveReporter is a Cluster whose nodes can move to other addresses.

@@ -13,7 +13,7 @@ import (
 
 // Besides maxmemory, there are two limits at which a node would crash: the limit of its cgroup, and the maximum size of a database. All
 // members have the same data, so they would crash at the same entry, and again after each restart. A group is at capacity when its leader
-// or any other voter is near such a limit. The leader then refuses writes as it does under noeviction. Being at capacity never causes
+// or any other member is near such a limit. The leader then refuses writes as it does under noeviction. Being at capacity never causes
 // evictions.
 
 // calmAfter is how long a group must stay below capacity before its recovery is logged. Near a limit, every delete can take the group below
@@ -23,36 +23,36 @@ const calmAfter = 30 * time.Second
 // Capacity says whether a group is at capacity. Any goroutine may call its methods, except Check.
 type Capacity struct {
 	copy    *Copy
-	voters  atomic.Pointer[voterLimit] // the smallest limit among the other voters; nil if there is none
-	reached time.Time                  // when the group was last at capacity; zero once the recovery has been logged
+	members atomic.Pointer[memberLimit] // the smallest limit among the other members; nil if there is none
+	reached time.Time                   // when the group was last at capacity; zero once the recovery has been logged
 }
 
-// voterLimit is the result of core.DataLimiter.DataLimit.
-type voterLimit struct {
+// memberLimit is the result of core.DataLimiter.DataLimit.
+type memberLimit struct {
 	bytes int64
 	name  string
 }
 
-func (l *voterLimit) exceededBy(used int64) bool { return l != nil && used > l.bytes }
+func (l *memberLimit) exceededBy(used int64) bool { return l != nil && used > l.bytes }
 
-// Reached reports whether this node is near a limit other than maxmemory or, on the leader, whether another voter is.
+// Reached reports whether this node is near a limit other than maxmemory or, on the leader, whether another member is.
 func (c *Capacity) Reached() bool {
 	g := c.copy
-	return g.Machine.Room() < 0 || c.voters.Load().exceededBy(g.Machine.Used()) || g.node.Memory.Short()
+	return g.Machine.Room() < 0 || c.members.Load().exceededBy(g.Machine.Used()) || g.node.Memory.Short()
 }
 
 // Err returns an error that names the limit and the size if the group is at capacity, and otherwise nil.
 func (c *Capacity) Err() error {
 	g := c.copy
-	voter, used := c.voters.Load(), g.Machine.Used()
+	member, used := c.members.Load(), g.Machine.Used()
 	switch {
 	case g.Machine.Room() < 0:
 		return fmt.Errorf("the data take %d bytes of memory, and a database is near its limit of 64 GiB; more needs sharding", used)
 	case g.node.Memory.Short():
 		limit, needed := g.node.Memory.Usage()
 		return fmt.Errorf("this node needs %d bytes of memory, and the limit of its cgroup is %d", needed, limit)
-	case voter.exceededBy(used):
-		return fmt.Errorf("the data take %d bytes of memory, and %s has room for %d", used, voter.name, voter.bytes)
+	case member.exceededBy(used):
+		return fmt.Errorf("the data take %d bytes of memory, and %s has room for %d", used, member.name, member.bytes)
 	}
 	return nil
 }
@@ -72,14 +72,22 @@ func (c *Capacity) growthLimit() int64 {
 	g := c.copy
 	for {
 		used := g.Machine.Used()
-		limit := used + min(g.Machine.Room(), g.node.Memory.LastRoom())
-		if voter := c.voters.Load(); voter != nil {
-			limit = min(limit, voter.bytes)
+		limit := used + min(g.Machine.Room(), g.set.shareOfRoom(g.node.Memory.LastRoom()))
+		if member := c.members.Load(); member != nil {
+			limit = min(limit, member.bytes)
 		}
 		if used == g.Machine.Used() { // otherwise the room was measured for a different state
 			return max(limit, used)/32*33 + 1<<20 // about 3% plus 1 MiB above capacity
 		}
 	}
+}
+
+// shareOfRoom returns how much of the node's room one group may use. The groups have different leaders, and store at the same time.
+func (s *Set) shareOfRoom(room int64) int64 {
+	if room < 0 {
+		return room
+	}
+	return room / int64(1+len(s.dataCopies()))
 }
 
 // Limit attaches the current growth limit to an item, if the item needs it. It is for the leader's own items that bypass Proposal.Admit.
@@ -114,7 +122,7 @@ func (s *Set) DataLimit(number int) (bytes int64) {
 		return 0
 	}
 	measured := g.Machine.WithData(func() {
-		bytes = max(1, g.Machine.Used()+min(g.Machine.Room(), s.node.Memory.Room()))
+		bytes = max(1, g.Machine.Used()+min(g.Machine.Room(), s.shareOfRoom(s.node.Memory.Room())))
 	})
 	if !measured {
 		return 0
@@ -132,17 +140,17 @@ func (s *Set) RefusesAtCapacity() bool {
 	return false
 }
 
-// Check picks up the limits that the voters have reported, and logs when the refusal of writes begins and ends. Only the server's tick
+// Check picks up the limits that the members have reported, and logs when the refusal of writes begins and ends. Only the server's tick
 // calls it.
 func (c *Capacity) Check(now time.Time) {
 	g := c.copy
-	var voters *voterLimit
+	var members *memberLimit
 	if cluster, ok := g.node.Cluster().(core.DataLimiter); ok {
 		if bytes, name := cluster.DataLimit(g.Number); bytes > 0 {
-			voters = &voterLimit{bytes, name}
+			members = &memberLimit{bytes, name}
 		}
 	}
-	c.voters.Store(voters)
+	c.members.Store(members)
 	g.Machine.SetSpareMemory(g.node.Memory.LastRoom())
 	err, reached := c.Err(), &c.reached
 	switch {

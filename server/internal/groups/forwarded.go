@@ -20,6 +20,7 @@ func (s *Set) proposalForFrame() *Proposal {
 	p, ok := s.forwards.Get().(*Proposal)
 	if !ok {
 		p = &Proposal{Out: output.New(2, nil), submission: s.node.NewBlockingSubmission()}
+		p.Out.TakeMemory = s.node.Memory.Take
 	}
 	p.Out.OverLimit = overForwardedLimit
 	return p

@@ -30,6 +30,10 @@ type Buffer struct {
 	// returned true, Overflowed is set and the replies are incomplete: nothing may be sent, and the connection must be closed.
 	OverLimit  func(bytes int64) bool
 	Overflowed bool
+	// TakeMemory reports whether the node has memory for more bytes of a long reply; nil means that it always has. If not, Overflowed is set.
+	TakeMemory func(bytes int64) bool
+
+	granted int // bytes that TakeMemory has granted, and that have not been written yet
 }
 
 // AlwaysAllowed is the number of bytes up to which OverLimit is not called.
@@ -41,6 +45,14 @@ func New(protocol int, buf []byte) *Buffer {
 	o.Buf = buf
 	o.SetProtocol(protocol)
 	return o
+}
+
+// NewAlike returns an empty Buffer with the protocol and the limits of o.
+func (o *Buffer) NewAlike() *Buffer {
+	alike := New(o.Protocol(), nil)
+	alike.OverLimit = o.OverLimit
+	alike.TakeMemory = o.TakeMemory
+	return alike
 }
 
 // Protocol returns the version of the protocol, 2 or 3.
@@ -120,11 +132,17 @@ func (o *Buffer) fits(n int) bool { return len(o.Buf)+n <= AlwaysAllowed || o.re
 // maxFraming is an upper bound on the size of a number, or of a string's header and line ending.
 const maxFraming = 64
 
-func (o *Buffer) reserve(n int) bool {
+func (o *Buffer) reserve(n int) bool { return o.grow(n) && o.take(n) }
+
+// grow is like reserve, but does not ask for the memory of the n bytes. The spare capacity of a large buffer takes no memory yet.
+func (o *Buffer) grow(n int) bool {
 	if !o.allows(n) {
 		return false
 	}
 	if size := len(o.Buf) + n; size > bigbuf.Small && size+maxFraming > cap(o.Buf) {
+		if !o.take(min(len(o.Buf), bigbuf.Large)) { // for the copy; a larger buffer is freed while it is copied
+			return false
+		}
 		o.Buf = bigbuf.Grow(o.Buf, n+maxFraming+o.forecast.rest(len(o.Buf)))
 	}
 	o.forecast.written++
@@ -135,6 +153,41 @@ func (o *Buffer) reserve(n int) bool {
 func (o *Buffer) allows(n int) bool {
 	o.Overflowed = o.Overflowed || (o.OverLimit != nil && o.OverLimit(int64(len(o.Buf)+n)))
 	return !o.Overflowed
+}
+
+// MayCollect reports whether the limits of o let a reply that is collected elsewhere, and has size bytes, grow by n bytes.
+func (o *Buffer) MayCollect(size, n int) bool {
+	if size+n > AlwaysAllowed && o.OverLimit != nil && o.OverLimit(int64(size+n)) {
+		return false
+	}
+	return size+n <= memoryStep || o.TakeMemory == nil || o.TakeMemory(int64(n))
+}
+
+// memoryStep is the size of the replies for which TakeMemory is not called, and the least that it is asked for.
+const memoryStep = 64 << 10
+
+// take asks for the memory of n bytes that are about to be written, and reports whether the node has it.
+func (o *Buffer) take(n int) bool {
+	const framing = 16 // on average, for a short element
+	if o.TakeMemory == nil || len(o.Buf)+n <= memoryStep {
+		return true
+	}
+	if n+framing > o.granted {
+		o.granted = max(n+framing, memoryStep)
+		o.Overflowed = o.Overflowed || !o.TakeMemory(int64(o.granted))
+	}
+	o.granted -= n + framing
+	return !o.Overflowed
+}
+
+// writeLong appends bytes for which grow has made room. It asks for their memory step by step, because other buffers may be growing too.
+func (o *Buffer) writeLong(b []byte) {
+	for piece := range slices.Chunk(b, bigbuf.Small) {
+		if o.Overflowed || !o.take(len(piece)) {
+			return
+		}
+		o.Writer.WriteRaw(piece)
+	}
 }
 
 // Error writes an error and counts it.
@@ -154,20 +207,37 @@ func (o *Buffer) Status(s string) {
 
 // Bulk implements reply.Sink.
 func (o *Buffer) Bulk(b []byte) {
-	if o.fits(len(b)) {
+	if len(b) > bigbuf.Small {
+		o.longBulk(b)
+	} else if o.fits(len(b)) {
 		o.Writer.Bulk(b)
 	}
 }
 
-// BulkPieces writes the concatenation of pieces as one bulk string. size is their total length.
-func (o *Buffer) BulkPieces(size int, pieces iter.Seq[[]byte]) {
-	if !o.fits(size) {
-		return
+func (o *Buffer) longBulk(b []byte) {
+	if o.beginBulk(len(b)) {
+		o.writeLong(b)
+		o.Buf = append(o.Buf, "\r\n"...)
+	}
+}
+
+// beginBulk makes room for a bulk string of size bytes, and writes its header. It reports whether the string is within the limit.
+func (o *Buffer) beginBulk(size int) bool {
+	if len(o.Buf)+size > AlwaysAllowed && !o.grow(size) {
+		return false
 	}
 	o.Buf = append(slices.Grow(o.Buf, size+maxFraming), '$')
 	o.Buf = append(strconv.AppendInt(o.Buf, int64(size), 10), "\r\n"...)
+	return true
+}
+
+// BulkPieces writes the concatenation of pieces as one bulk string. size is their total length.
+func (o *Buffer) BulkPieces(size int, pieces iter.Seq[[]byte]) {
+	if !o.beginBulk(size) {
+		return
+	}
 	for piece := range pieces {
-		o.Writer.WriteRaw(piece)
+		o.writeLong(piece)
 	}
 	o.Buf = append(o.Buf, "\r\n"...)
 }
@@ -195,8 +265,10 @@ func (o *Buffer) Verbatim(format, text string) {
 
 // WriteRaw appends encoded replies.
 func (o *Buffer) WriteRaw(b []byte) {
-	if o.fits(len(b)) {
+	if len(o.Buf)+len(b) <= AlwaysAllowed {
 		o.Writer.WriteRaw(b)
+	} else if o.grow(len(b)) {
+		o.writeLong(b)
 	}
 }
 
@@ -208,7 +280,7 @@ func (o *Buffer) MoveRaw(b []byte) {
 	case !o.allows(len(b)):
 	case len(o.Buf) == 0:
 		o.Buf = slices.Clip(b)
-	default:
+	case o.take(min(len(b), bigbuf.Large)):
 		o.Buf = bigbuf.Move(o.Buf, b)
 	}
 }

@@ -68,3 +68,26 @@ func TestBulkPieces(t *testing.T) {
 		t.Errorf("MissingBytes returned %d", n)
 	}
 }
+
+// TestRepliesAskForMemory: however a long reply is written, the buffer holds little more than the node has granted.
+func TestRepliesAskForMemory(t *testing.T) {
+	const free = 3 << 20
+	long := make([]byte, 2*free)
+	for name, write := range map[string]func(o *Buffer){
+		"a string":       func(o *Buffer) { o.Bulk(long) },
+		"encoded":        func(o *Buffer) { o.WriteRaw(long) },
+		"pieces":         func(o *Buffer) { o.BulkPieces(len(long), slices.Chunk(long, 4096)) },
+		"short elements": func(o *Buffer) { slices.Chunk(long, 100)(func(b []byte) bool { o.Bulk(b); return true }) },
+	} {
+		left := int64(free)
+		limited := Buffer{TakeMemory: func(bytes int64) bool {
+			left -= bytes
+			return left >= 0
+		}}
+		o := limited.NewAlike()
+		write(o)
+		if !o.Overflowed || len(o.Buf) > free+memoryStep {
+			t.Errorf("%s: the buffer has %d bytes, and Overflowed is %t", name, len(o.Buf), o.Overflowed)
+		}
+	}
+}

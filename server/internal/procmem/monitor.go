@@ -11,6 +11,8 @@
 //  4. The room is how much the needed memory may grow before it reaches a percentage of the limit. While there is no room, garbage is
 //     collected about once a second, so that the estimate in step 2 stays accurate.
 //  5. Go's soft memory limit is halfway between that percentage and the limit, so that garbage does not fill the rest.
+//
+// The buffers of clients can grow faster than all that is measured, so they ask first; see Monitor.Take.
 package procmem
 
 import (
@@ -52,6 +54,7 @@ type Monitor struct {
 	c       Config
 	gc      collector
 	ceiling atomic.Int64 // the counted memory at which there is no room, according to the last measurement
+	buffers buffers
 
 	mu       sync.Mutex
 	percent  int64 // see SetPercent
@@ -113,6 +116,7 @@ func (m *Monitor) ApplyPercent(value string) error {
 // times a second.
 func (m *Monitor) Check() (release bool) {
 	m.readCgroup()
+	m.buffers.credit.Store(0)
 	if m.c.Shared {
 		return false
 	}

@@ -180,3 +180,19 @@ func TestGoCollector(t *testing.T) {
 		t.Errorf("got %+v", h)
 	}
 }
+
+func TestTake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := (&process{cgroupLimit: 300, data: 200, garbage: 50, soft: math.MaxInt64}).start(false)
+		for p.Take(mb) && p.uncounted < 1000 {
+			p.uncounted++
+		}
+		if p.uncounted != 90 || p.garbage != 0 {
+			t.Errorf("buffers have got %d MB, beside %d MB of garbage; want 90 and 0", p.uncounted, p.garbage)
+		}
+		p.SetPercent(0)
+		if !p.Take(1000 * mb) {
+			t.Error("the limit applies although it is switched off")
+		}
+	})
+}

@@ -43,6 +43,7 @@ func newStream(h *Host, id uint64, conn *relay.Conn) *stream {
 	out := output.New(2, nil)
 	outbox := push.NewOutbox(s)
 	out.OverLimit = s.overLimit
+	out.TakeMemory = s.node.Memory.Take
 	outbox.Fatal = s.node.Fatal
 	s.client = h.cfg.Router.NewClient(id, "", s, out, outbox)
 	s.request = s.client.NewRequest(s)

@@ -120,11 +120,7 @@ func (c *Client) Untimed(wait func() string) string {
 }
 
 // newOutput returns an empty buffer with the client's protocol and output limit.
-func (c *Client) newOutput() *output.Buffer {
-	out := output.New(c.Out.Protocol(), nil)
-	out.OverLimit = c.Out.OverLimit
-	return out
-}
+func (c *Client) newOutput() *output.Buffer { return c.Out.NewAlike() }
 
 func (c *Client) nextSerial() uint64 {
 	c.serial++

@@ -186,9 +186,9 @@ func (x *exchange) add(p relay.Part) {
 	}
 }
 
-// addReply adds a piece of a reply. It abandons the request if the reply exceeds the client's output limit.
+// addReply adds a piece of a reply. It abandons the request if the reply exceeds the client's output limit, or the node's memory.
 func (x *exchange) addReply(p relay.Part) {
-	if size := len(x.partial) + len(p.Data); size > output.AlwaysAllowed && x.client.Out.OverLimit(int64(size)) {
+	if !x.client.Out.MayCollect(len(x.partial), len(p.Data)) {
 		x.add(relay.Part{Kind: relay.Failed, Err: relay.ErrOverflow})
 		return
 	}

@@ -35,6 +35,10 @@ func (t *copyTarget) startUpload(call *Call, item logitem.Draft) {
 		return
 	}
 	c.conn.HandOff()
+	if !c.node.Memory.Take(int64(call.size)) { // this node holds the request as well as the parts
+		call.fail(errs.RequestWithoutMemory)
+		return
+	}
 	u := &upload{client: c, copy: t.copy, call: call, id: fmt.Sprintf("%s-%x-%d-%d", c.node.ID, c.node.Incarnation, c.ID, c.nextSerial())}
 	t.upload = u
 	// The machine remembers changes to keys only for a short time, and the upload may take longer. So the watched keys go into the last
@@ -75,6 +79,10 @@ func (u *upload) sendParts(how rules) bool {
 		if u.shared && u.copy.Machine.HasPart(part) {
 			u.count(part)
 			continue
+		}
+		if !c.node.Memory.Take(int64(len(part))) { // other uploads may have grown meanwhile
+			u.call.fail(errs.RequestWithoutMemory)
+			return false
 		}
 		result := c.do(how, itemCall(nil, nil, part))
 		failure := cmp.Or(result.Failure, errs.Failure(output.ErrorText(result.Reply)))

@@ -83,9 +83,13 @@ func (h *Host) evictClients(sizes []clientSize, excess int64) (freed int64) {
 // cutOff ends a session that exceeds its output limit. It may be called under the machine's lock.
 func (s *session) cutOff() {
 	s.node.Stats.Refusals.OutputBuffer.Add(1)
-	limit := s.limit.current()
-	s.node.Log.Warn("client disconnected: its waiting output exceeds client-output-buffer-limit", "client", s.id, "addr", s.conn.Remote,
-		"bytes", s.writer.refused.Load(), "hard", limit.Hard, "soft", limit.Soft)
+	if s.writer.starved.Load() {
+		s.node.Log.Warn("client disconnected: its replies do not fit in the memory of the container", "client", s.id, "addr", s.conn.Remote)
+	} else {
+		limit := s.limit.current()
+		s.node.Log.Warn("client disconnected: its waiting output exceeds client-output-buffer-limit", "client", s.id, "addr", s.conn.Remote,
+			"bytes", s.writer.refused.Load(), "hard", limit.Hard, "soft", limit.Soft)
+	}
 	s.killSoon()
 }
 

@@ -58,6 +58,7 @@ func newSession(h *Host, id uint64, conn *clientconn.Conn) *session {
 	s.events = h.loop.Add((&driver{session: s}).turn)
 	s.outbox = push.NewOutbox(receiver{s})
 	s.outbox.Fatal = node.Fatal
+	s.outbox.TakeMemory = s.writer.takeMemory
 	s.client = h.router.NewClient(id, conn.Remote, routed{s}, s.out, s.outbox)
 	s.watcher.session = s
 	s.client.Input = &s.watcher
@@ -78,6 +79,7 @@ func newSession(h *Host, id uint64, conn *clientconn.Conn) *session {
 	s.writer = replyWriter{node: node, conn: conn, out: s.out, outbox: s.outbox, events: s.events, turnLock: &s.turnLock}
 
 	s.out.OverLimit = s.repliesOverLimit
+	s.out.TakeMemory = s.writer.takeMemory
 	s.status.active.Store(s.status.created.UnixMilli())
 	s.reset()
 	return s

@@ -26,6 +26,7 @@ type replyWriter struct {
 	events   *eventloop.Conn
 	turnLock *turnLock
 	refused  atomic.Int64 // size of the last output that reached the output limit
+	starved  atomic.Bool  // the node has lacked the memory for a reply
 
 	mu      sync.Mutex
 	writing bool          // the session is in writeReplies, and does not use the query buffer
@@ -124,18 +125,30 @@ func (s *session) repliesOverLimit(n int64) bool {
 	return over
 }
 
+// takeMemory reports whether the node has memory for more bytes of replies. Any goroutine may call it.
+func (w *replyWriter) takeMemory(bytes int64) bool {
+	granted := w.node.Memory.Take(bytes)
+	if !granted {
+		w.starved.Store(true)
+	}
+	return granted
+}
+
 // minReportedLimit is the lowest hard limit at which a client gets an error before it is disconnected. It equals the default limit of
 // normal clients, for which Redis has no default limit. With a lower limit the client gets no error, as in Redis.
 const minReportedLimit = 1 << 30
 
-// reportOverflow sends an error in place of replies that exceed the output limit. The caller ends the session.
+// reportOverflow sends an error in place of replies that exceed the output limit, or the node's memory. The caller ends the session.
 func (s *session) reportOverflow() {
 	hard := s.limit.current().Hard
-	if hard < minReportedLimit {
+	problem := errs.RepliesTooLong(s.writer.refused.Load(), hard)
+	if s.writer.starved.Load() {
+		problem = errs.RepliesWithoutMemory
+	} else if hard < minReportedLimit {
 		return
 	}
 	s.out.Free()
-	s.out.Error(errs.RepliesTooLong(s.writer.refused.Load(), hard))
+	s.out.Error(problem)
 	if s.writer.writeReplies() == nil {
 		s.drainInput()
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/state"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
 )
 
@@ -25,7 +26,8 @@ func runLua(ctx *machine.Context, function, readOnly bool, flags lua.Flags, numk
 		ctx.OverLimit(shortage.Refusal(&ctx.Machine.Entry().Growth))
 		return
 	}
-	ctx.Reads = false // see Host.trackRead
+	ctx.UseMemory(int64(logitem.Size(ctx.Args))) // the arguments become Lua strings
+	ctx.Reads = false                            // see Host.trackRead
 
 	s := Of(ctx.Machine)
 	h := s.hosts.Get().(*Host)
@@ -121,10 +123,11 @@ func edition(st *state.State) lua.Edition {
 
 // scriptRoom returns how many bytes of memory the leader's limit leaves for a script. That is half of the remaining room, because the
 // script may also store the same amount in keys. A script always gets a minimum, so that it can still delete keys when memory is full.
+// For a script that runs as a read, this node's own room takes the place of the leader's limit.
 func scriptRoom(ctx *machine.Context) int64 {
 	const minRoom = 8 << 20 // bytes
 	if !ctx.Writing {
-		return math.MaxInt64
+		return max(ctx.Machine.LocalRoom()/2, minRoom)
 	}
 	room := ctx.Machine.Entry().Growth.Room(ctx.State)
 	if room == headroom.UnlimitedRoom {

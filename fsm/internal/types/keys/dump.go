@@ -49,6 +49,7 @@ func dumpCommand(ctx *call.Context) {
 	const checksumFactor = 5 // the checksum makes a dump more expensive than a copy
 	spendCopy(ctx, ref)
 	ctx.Spend(checksumFactor * ctx.DB.Size(ref) / call.BytesPerUnit)
+	ctx.UseMemory(ctx.DB.Size(ref))
 	deadlines := ctx.DB.FieldDeadlines(ref)
 	version := ctx.Parameters.DumpVersion(ctx.State.Level, deadlines)
 	if ref.Type() == keyspace.TypeStream {
@@ -170,10 +171,12 @@ func needRoomToRestore(ctx *call.Context, key []byte, size int64) {
 	if ctx.State.Level < call.LevelDefaults || ctx.State.Foreign {
 		return
 	}
+	growth := size
 	if old, found := ctx.DB.Find(key); found {
-		size -= ctx.DB.Size(old)
+		growth -= ctx.DB.Size(old)
 	}
-	ctx.NeedMemory(size)
+	ctx.NeedMemory(growth)
+	ctx.UseMemory(max(0, growth)) // the scratch database still has the value while it is copied
 }
 
 // restore copies the value at ref from a scratch database to key. The key expires at deadline, in ms since the epoch, or never if deadline
@@ -239,7 +242,12 @@ func readPayload(ctx *call.Context, payload []byte, onValue func(scratch *keyspa
 		reader.AllowStrings(uint64(max(int64(len(payload)), ctx.Parameters.ProtoMaxBulk, listpack.MaxSize)))
 	}
 	const bytesParsed = 8 // bytes per unit of work
-	reader.Progress(func(bytes int) { ctx.Spend(call.WorkStore + int64(bytes/bytesParsed)) })
+	reader.Progress(func(bytes int) {
+		ctx.Spend(call.WorkStore + int64(bytes/bytesParsed))
+		const elementOverhead = 32 // approximate, in bytes
+		ctx.UseMemory(elementOverhead + int64(bytes))
+	})
+	reader.BeforeExpanding(func(bytes int) { ctx.UseMemory(int64(bytes)) })
 	reader.CountModuleWork(ctx.Spend)
 	if ctx.ScratchDB == nil || ctx.ScratchDB.Memory().Seed != ctx.State.Seed {
 		ctx.ScratchDB = keyspace.New(ctx.State.Seed)

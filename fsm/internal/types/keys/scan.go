@@ -70,6 +70,8 @@ func scanCommand(ctx *call.Context) {
 		if o.Type != nil && !strings.EqualFold(typ, ctx.DB.TypeName(ref)) {
 			return
 		}
+		const bytesPerKey = 2 * 24 // a slice header, and its copy when keys grows
+		ctx.UseMemory(bytesPerKey)
 		keys = call.Append(keys, key)
 	})
 	spendKeys(ctx, keys...)
@@ -133,6 +135,8 @@ func keysCommand(ctx *call.Context) {
 			size += len(key)
 			if len(current) == blockLen {
 				full = append(full, current)
+				const bytesPerKey = 24 // a slice header
+				ctx.UseMemory(blockLen * bytesPerKey)
 				current = make([][]byte, 0, blockLen)
 			}
 		}

@@ -162,6 +162,8 @@ func sortable(ctx *call.Context, key []byte) (elements sortSource, ok bool) {
 // collect returns n elements, starting at index from.
 func collect(ctx *call.Context, elements sortSource, from, n int, reverse bool) []sortItem {
 	ctx.Spend(int64(n) * call.WorkVisit) // before allocating room for them
+	const bytesPerItem = 96              // a sortItem, the digits of an integer, and its place in orderElements
+	ctx.UseMemory(int64(n) * bytesPerItem)
 	items := make([]sortItem, 0, n)
 	if n == 0 {
 		return items
@@ -250,6 +252,8 @@ const maxSortElements = 1 << 25
 func buildSortResult(ctx *call.Context, items []sortItem, o *sortOptions) {
 	n := len(items) * max(1, len(o.get))
 	ctx.Spend(int64(n) * call.WorkVisit) // before allocating room for them
+	const bytesPerElement = 48
+	ctx.UseMemory(int64(n) * bytesPerElement)
 	ctx.Elements = slices.Grow(ctx.Elements[:0], n)
 	for i := range items {
 		if len(o.get) == 0 {
@@ -403,6 +407,9 @@ func (o *sortOptions) textAt(ctx *call.Context, ref keyspace.Ref) []byte {
 	if o.joined[ref.Address()] == nil {
 		if ctx.HasLevelSizes() {
 			ctx.SpendGrowth(0, s.Len())
+		}
+		if s.Paged != nil {
+			ctx.UseMemory(int64(s.Len()))
 		}
 		o.joined[ref.Address()] = s.Bytes()
 	}

@@ -330,9 +330,8 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	v, _ := l.At(at)
 	ctx.SpendBytes(l.BytesAround(at) + 2*v.Len())
 	ctx.SpendBytes(target.BytesAround(0) + target.BytesAround(target.Len()-1))
-	// Skip the memory check when a blocked client is being served: the memory limit in force then belongs to the command that has just
-	// stored the element.
-	if ctx.Waiting.Ready == nil {
+	// When a blocked client is being served, the memory limit is that of the write that has stored the element.
+	if ctx.Waiting.Ready == nil || ctx.State.Level >= call.LevelDefaults {
 		ctx.GrowWorkingMemory(0, 2*int64(v.Len())) // v is copied to ctx.Scratch and to the reply, and twice by Push
 	}
 	ctx.Scratch = v.AppendValue(ctx.Scratch[:0])

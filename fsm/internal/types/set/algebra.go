@@ -46,6 +46,12 @@ func setAlgebraCommands() []*command.Spec {
 	}
 }
 
+// The approximate working memory for each member, including the copies that a growing map or slice makes.
+const (
+	bytesPerMapEntry = 56
+	bytesPerResult   = 96
+)
+
 // operation calls visit with the members of the intersection, the union or the difference of sets, until visit returns
 // false, and counts the work. Sets that do not exist are nil. A member may be visited more than once.
 type operation func(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bool)
@@ -146,6 +152,7 @@ func subtractEach(ctx *call.Context, first *value.Set, others []*value.Set, visi
 		ctx.Spend(ctx.WorkToFind(v.Len()))
 		spendSearches(ctx, first, 1)
 		if first.Has(v) {
+			ctx.UseMemory(bytesPerMapEntry + int64(v.Len()))
 			gone[v.String()] = true
 		}
 		return len(gone) < first.Len()
@@ -177,8 +184,10 @@ func showResult(ctx *call.Context, op operation, mayRepeat bool) {
 			if seen[string(b)] {
 				return true
 			}
+			ctx.UseMemory(bytesPerMapEntry + int64(len(b)))
 			seen[bigcopy.String(b)] = true
 		}
+		ctx.UseMemory(bytesPerResult)
 		members = call.Append(members, v)
 		return true
 	})

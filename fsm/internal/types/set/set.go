@@ -124,6 +124,7 @@ func smoveCommand(ctx *call.Context) {
 	}
 	spendSearches(ctx, &source, 2)
 	spendSearches(ctx, &target, 1)
+	ctx.UseMemory(int64(member.Len())) // the target's copy is made before the source's is freed
 	switch {
 	case !source.Has(member):
 		ctx.Out.Int(0)

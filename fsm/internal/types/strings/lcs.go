@@ -74,6 +74,8 @@ func lcsCommand(ctx *call.Context) {
 	}
 	const cellsPerUnit = 5
 	ctx.Spend(int64(a.Len()+1) * int64(b.Len()+1) / cellsPerUnit)
+	const bytesPerCell = 4
+	ctx.UseMemory(int64(a.Len()+1) * int64(b.Len()+1) * bytesPerCell)
 	common, matches := lcs(a.Bytes(), b.Bytes())
 	switch {
 	case o.length:

@@ -314,6 +314,8 @@ func (q *geosearch) points(ctx *call.Context) (found []geoPoint) {
 			ctx.Spend(geoVisit + q.edgeWork)
 			p := geo.Decode(geo.BitsOfScore(score))
 			if d, ok := q.contains(p); ok {
+				const bytesPerPoint = 160 // including the copy that a growing slice makes
+				ctx.UseMemory(bytesPerPoint)
 				found = append(found, geoPoint{p, member.Bytes(nil), score, d})
 			}
 			return !enough()

@@ -301,7 +301,7 @@ func (c *zcombination) run() []combined {
 		all = c.union()
 	default:
 		c.inter(func(member []byte, score float64) bool {
-			all = call.Append(all, combined{member, score})
+			all = c.add(all, member, score)
 			return true
 		})
 	}
@@ -317,6 +317,13 @@ func (c *zcombination) run() []combined {
 		return bytes.Compare(a.member, b.member)
 	})
 	return all
+}
+
+// add appends a member to the result, and counts its memory.
+func (c *zcombination) add(all []combined, member []byte, score float64) []combined {
+	const bytesPerMember = 96 // including the copy that a growing slice makes
+	c.ctx.UseMemory(bytesPerMember)
+	return call.Append(all, combined{member, score})
 }
 
 func (c *zcombination) bySize() {
@@ -359,8 +366,10 @@ func (c *zcombination) union() (all []combined) {
 				all[at].score = c.aggregate(all[at].score, score)
 				return true
 			}
+			const bytesPerMapEntry = 56 // approximate
+			c.ctx.UseMemory(bytesPerMapEntry + int64(len(memberBytes)))
 			indexOf[bigcopy.String(memberBytes)] = len(all)
-			all = call.Append(all, combined{memberBytes, score})
+			all = c.add(all, memberBytes, score)
 			return true
 		})
 	}
@@ -378,7 +387,7 @@ func (c *zcombination) diff() (all []combined) {
 				return true
 			}
 		}
-		all = call.Append(all, combined{memberBytes, score})
+		all = c.add(all, memberBytes, score)
 		return true
 	})
 	return all

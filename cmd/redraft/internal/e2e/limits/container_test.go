@@ -45,6 +45,17 @@ var containerCases = []containerCase{
 	{what: "SMOVE of a long member", limitMiB: 200, feed: true, try: moveMember},
 	{what: "XREADGROUP of many entries", limitMiB: 100, feed: true, try: readGroup},
 
+	{what: "a request larger than the container", limitMiB: 100, try: sendLong("SET k", 150), refusal: outOfMemory},
+	{what: "a request that fits only once", limitMiB: 100, try: sendLong("SET k", 55), refusal: outOfMemory},
+	{what: "a long argument of a script", limitMiB: 100, try: sendLong("EVAL return 0", 55), refusal: outOfMemory},
+	{what: "many unfinished requests", limitMiB: 100, try: stallRequests},
+	{what: "a long transaction", limitMiB: 100, try: queueWrites, refusal: outOfMemory},
+	{what: "many unread replies", limitMiB: 100, try: stallReplies},
+	{what: "many stalled subscribers", limitMiB: 100, try: stallSubscribers},
+	{what: "a reply larger than the container", limitMiB: 100, try: readRepeatedly, refusal: `^-UNCERTAIN the replies need more memory`},
+	{what: "SORT of a long list", limitMiB: 100, try: sortList, refusal: outOfMemory},
+	{what: "a script that only reads", limitMiB: 100, try: fillTable, refusal: outOfMemory},
+
 	{what: "a copy of a long string", limitMiB: 200, feed: true, try: copyFilled("APPEND k", mib, 45)},
 	{what: "a copy of a long list", limitMiB: 200, feed: true, try: copyFilled("RPUSH k", kib, 45)},
 	{what: "a copy that never fits", limitMiB: 200, feed: true, try: copyFilled("RPUSH k", kib, 100), refusal: keyTooLarge},
@@ -223,6 +234,66 @@ func moveMember(c *client) string {
 	member := argument{size: 30 * mib}
 	c.insist("SADD a short", member)
 	return c.collect().send("SMOVE a b", member).firstError()
+}
+
+func sendLong(command string, sizeMiB int) func(*client) string {
+	return func(c *client) string { return c.send(command, argument{size: sizeMiB * mib}).firstError() }
+}
+
+func stallRequests(c *client) string {
+	for range 40 {
+		stalled := dial(c.node)
+		_, _ = fmt.Fprintf(stalled.out, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", 6*mib, make([]byte, 5*mib)) // the node may hang up
+		_ = stalled.out.Flush()
+	}
+	return c.send("PING").firstError()
+}
+
+func queueWrites(c *client) string {
+	c.send("MULTI")
+	for range 15_000 {
+		c.send("SET k", argument{size: 10 * kib})
+	}
+	return c.firstError()
+}
+
+func stallReplies(c *client) string {
+	c.insist("SET k", argument{size: 10 * mib})
+	for range 40 {
+		stalled := dial(c.node).send("GET k")
+		if err := stalled.out.Flush(); err != nil {
+			return err.Error()
+		}
+		if _, err := stalled.in.Peek(1); err != nil {
+			return err.Error()
+		}
+	}
+	return c.send("PING").firstError()
+}
+
+func stallSubscribers(c *client) string {
+	for range 40 {
+		dial(c.node).send("SUBSCRIBE news").must()
+	}
+	for range 4000 {
+		c.send("PUBLISH news", argument{size: 2 * kib})
+	}
+	return c.firstError()
+}
+
+func readRepeatedly(c *client) string {
+	c.insist("SET k", argument{size: mib})
+	return c.send("MGET" + strings.Repeat(" k", 200)).firstError()
+}
+
+func sortList(c *client) string {
+	c.mustRepeat(150, "RPUSH k", numbered(10_000, 0)...)
+	return c.send("SORT k LIMIT 0 1").firstError()
+}
+
+func fillTable(c *client) string {
+	const script = "local t = {} for i = 1, 200 do t[i] = string.rep('x', 1000000) .. i end"
+	return c.send("EVAL", argument{text: script}, argument{text: "0"}).firstError()
 }
 
 // readGroup sends a command for each entry to the feed, with the long name of the consumer.
