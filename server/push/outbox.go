@@ -121,7 +121,14 @@ func (o *Outbox) admits(n int) bool {
 func (o *Outbox) hasMemory(n int) bool {
 	const unchecked = 64 << 10 // bytes
 	const longest = 1 << 20    // bytes; a longer message is usually shared, and not copied
-	return o.TakeMemory == nil || o.size.Load() <= unchecked || o.TakeMemory(int64(min(n, longest)))
+	if o.TakeMemory == nil || o.size.Load() <= unchecked {
+		return true
+	}
+	needed := min(n, longest)
+	if len(o.pending)+n > cap(o.pending) { // the backlogs of a channel's subscribers are all copied at the same moment
+		needed += len(o.pending) / 2 * 3
+	}
+	return o.TakeMemory(int64(needed))
 }
 
 // push adds an encoded message, and copies it unless it is shared. The caller holds the mutex.

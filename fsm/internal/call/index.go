@@ -7,8 +7,8 @@ import "github.com/redraftdb/redraft/fsm/reply"
 type IndexHooks struct {
 	SlotHooks
 	// Merge writes the reply to a query from the partial results of all groups. It writes an error instead if merging needs more than
-	// maxWork units of work.
-	Merge func(args, results [][]byte, out reply.Sink, maxWork int64)
+	// maxWork units of work, or more memory than reserve grants. reserve is like Limiter.ReserveLocally.
+	Merge func(args, results [][]byte, out reply.Sink, maxWork int64, reserve func(bytes, allocated int64) bool)
 	// NextRound returns the arguments with which all groups must run a query again, before their results can be merged. It returns nil
 	// if the results are ready, and an error text if they are unusable. args are the arguments that produced the results.
 	NextRound func(args, results [][]byte) (next [][]byte, problem string)

@@ -27,6 +27,9 @@ func (ctx *Context) GrowWorkingMemory(oldSize, newSize int64) {
 	ctx.NeedRoom(2 * newSize)
 }
 
+// StopForMemory stops the task that m measures as Spend does, with the reason NoRoom.
+func (m *Meter) StopForMemory() { m.stop(NoRoom) }
+
 // UseMemory is like GrowWorkingMemory, but adds up the bytes that the command is about to allocate, and asks for just that sum. A caller
 // that appends to a slice includes the copy that growing it makes. In an entry, UseMemory has no effect below LevelDefaults.
 func (ctx *Context) UseMemory(bytes int64) {

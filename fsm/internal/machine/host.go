@@ -68,7 +68,7 @@ func (h host) Fits(bytes int64) bool { return h.ctx.Machine.entry.Growth.Fits(h.
 
 // ReserveLocally implements call.Limiter.
 func (h host) ReserveLocally(bytes, allocated int64) bool {
-	return h.ctx.outermost().reader.reserve(bytes, allocated)
+	return h.ctx.outermost().reader.memory.Raise(bytes, allocated)
 }
 
 // ReplyBytes implements call.Limiter.

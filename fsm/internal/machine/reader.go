@@ -15,7 +15,7 @@ type reader struct {
 	place    turns.Place // the reader's place among the large reads that may run; see package turns
 	failure  string      // the error reply for all pending commands, if the reader got no place or has lost it
 	unloaded bool        // Unload has stopped the running command
-	reserved int64       // bytes reserved in Machine.reads.memory; close releases them
+	memory   Reservation // close releases it
 	replies  int64       // bytes; see call.Context.KeepReply
 }
 
@@ -23,7 +23,7 @@ type reader struct {
 // that a panic leaves nothing locked and the node can still be closed.
 func (m *Machine) newReader(large bool) *reader {
 	ctx := m.reads.contexts.Get().(*Context)
-	ctx.reader = reader{ctx: ctx}
+	ctx.reader = reader{ctx: ctx, memory: m.NewReservation()}
 	if large {
 		ctx.reader.awaitTurn(m.reads.large)
 	}
@@ -39,7 +39,7 @@ func (r *reader) close() {
 	m := r.ctx.Machine
 	place := r.place // r may be reused before the function returns
 	defer place.Release()
-	r.unreserve()
+	r.memory.Release()
 	if r.view == nil {
 		m.mu.RUnlock()
 		r.pending = nil
@@ -53,26 +53,6 @@ func (r *reader) close() {
 	// Drop the references now, because the garbage collection that follows Unload may run before this goroutine returns.
 	r.view.databases = nil
 	r.view.state.Databases = nil
-}
-
-// reserve implements call.Limiter.ReserveLocally. A context that no reader is using has no limit.
-func (r *reader) reserve(bytes, allocated int64) bool {
-	if r.ctx == nil || r.ctx.Machine.reads.memory == nil || bytes <= r.reserved {
-		return true
-	}
-	granted := r.ctx.Machine.reads.memory.Reserve(bytes-r.reserved, allocated)
-	if granted {
-		r.reserved = bytes
-	}
-	return granted
-}
-
-// unreserve gives back the reserved memory.
-func (r *reader) unreserve() {
-	if r.reserved > 0 {
-		r.ctx.Machine.reads.memory.Unreserve(r.reserved)
-		r.reserved = 0
-	}
 }
 
 // read runs commands, which share one budget, and returns how many were answered. It stops at a command that is refused. Unless

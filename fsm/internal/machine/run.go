@@ -185,8 +185,8 @@ func (ctx *Context) Finish() {
 // command passes: its handler repeats the check within the leader's limit.
 func (ctx *Context) runCheck(check call.Checker) (problem string) {
 	ctx.Result.WorkingMemory = 0
-	ctx.reader = reader{ctx: ctx}
-	defer ctx.reader.unreserve()
+	ctx.reader.memory = ctx.Machine.NewReservation()
+	defer ctx.reader.memory.Release()
 	defer func() {
 		why := ctx.Stopped
 		if why == call.NotStopped {
@@ -214,7 +214,7 @@ func (ctx *Context) recoverStopped() {
 	case why == call.NonLocal:
 		ctx.OverLimit(errNonLocal)
 	case why == call.NoRoom && !ctx.Writing:
-		ctx.Out.Error(errReadMemory)
+		ctx.Out.Error(ErrReadMemory)
 	case why == call.NoRoom:
 		ctx.OverLimit(ctx.Machine.entry.Growth.Refusal())
 	case why == call.OverBudget && !ctx.Retries:

@@ -139,10 +139,12 @@ func (o *Buffer) grow(n int) bool {
 	if !o.allows(n) {
 		return false
 	}
-	if size := len(o.Buf) + n; size > bigbuf.Small && size+maxFraming > cap(o.Buf) {
-		if !o.take(min(len(o.Buf), bigbuf.Large)) { // for the copy; a larger buffer is freed while it is copied
-			return false
-		}
+	size := len(o.Buf) + n
+	isFull := size+maxFraming > cap(o.Buf)
+	if isFull && len(o.Buf) > memoryStep && !o.take(min(len(o.Buf), bigbuf.Large)) { // a larger buffer is freed while it is copied
+		return false
+	}
+	if isFull && size > bigbuf.Small {
 		o.Buf = bigbuf.Grow(o.Buf, n+maxFraming+o.forecast.rest(len(o.Buf)))
 	}
 	o.forecast.written++

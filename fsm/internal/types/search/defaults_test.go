@@ -123,6 +123,23 @@ func TestSortKeepsAllRowsForLaterSteps(t *testing.T) {
 	}
 }
 
+// TestMergeNeedsMemory: the node that merges the rows of all groups reserves memory for them.
+func TestMergeNeedsMemory(t *testing.T) {
+	t.Parallel()
+	client := machinetest.NewLatestLog(t) // it has no keys, so only the merge needs memory there
+	group := machinetest.NewLatestLog(t)
+	memory := &machinetest.FreeBytes{Free: 1 << 20}
+	client.M.LimitReadMemory(memory)
+	for _, l := range []*machinetest.Log{client, group} {
+		l.Says("OK", "FT.CREATE i SCHEMA n NUMERIC")
+	}
+	group.Ask("HSET", "k", "n", "1", "text", strings.Repeat("x", 2<<20))
+	got := merged(strings.Fields("FT.AGGREGATE i * LOAD 1 text"), client, group)
+	if !strings.Contains(got, machinetest.ErrReadMemory) || memory.Reserved != 0 {
+		t.Errorf("got %.100s, and %d bytes stay reserved", got, memory.Reserved)
+	}
+}
+
 // TestPhrasesAcrossLines compares random phrases with a model: a document matches with its line breaks, or without them.
 func TestPhrasesAcrossLines(t *testing.T) {
 	t.Parallel()

@@ -145,7 +145,7 @@ func nextRound(args, results [][]byte) (next [][]byte, problem string) {
 
 // merge combines the groups' partial results into one reply, provided that all have the same revision. It is the command's
 // call.IndexHooks.Merge.
-func (r reader) merge(args, results [][]byte, out reply.Sink, work int64) {
+func (r reader) merge(args, results [][]byte, out reply.Sink, work int64, reserve func(bytes, allocated int64) bool) {
 	results, ok := cutRevisions(results)
 	if !ok {
 		out.Error(ErrChanging)
@@ -153,10 +153,31 @@ func (r reader) merge(args, results [][]byte, out reply.Sink, work int64) {
 	}
 	m := call.Meter{Budget: work}
 	defer func() {
-		if m.Stopped != call.NotStopped {
-			_ = recover() // the meter panics when the budget runs out
+		if m.Stopped == call.NotStopped {
+			return
+		}
+		_ = recover() // the meter panics when the budget or the memory runs out
+		if m.Stopped == call.NoRoom {
+			out.Error(machine.ErrReadMemory)
+		} else {
 			out.Error(errMergeWork)
 		}
 	}()
-	r.Merge(args, results, out, &m)
+	r.Merge(args, results, out, mergeMeter{&m, reserve})
 }
+
+// A mergeMeter limits the memory of a merge as well as its work.
+type mergeMeter struct {
+	*call.Meter
+	reserve func(bytes, allocated int64) bool
+}
+
+// GrowWorkingMemory is like the method of call.Context.
+func (m mergeMeter) GrowWorkingMemory(from, to int64) {
+	if to>>20 > from>>20 && !m.reserve(2*to, from) {
+		m.StopForMemory()
+	}
+}
+
+// KeepReply does nothing, because the buffer of the reply asks for its own memory.
+func (mergeMeter) KeepReply(int64) {}

@@ -33,5 +33,7 @@ func Merge(m *machine.Machine, spec *command.Spec, args, results [][]byte, out r
 	for _, result := range results {
 		work += machine.ViewWorkPerByte * int64(len(result))
 	}
-	HooksOf(spec).Merge(args, results, out, work)
+	memory := m.NewReservation()
+	defer memory.Release()
+	HooksOf(spec).Merge(args, results, out, work, memory.Raise)
 }

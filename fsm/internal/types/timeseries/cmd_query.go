@@ -238,13 +238,20 @@ func mayRead(c *call.Context, key []byte) bool {
 }
 
 // merge is the command's call.IndexHooks.Merge.
-func (parse queryParser) merge(args, parts [][]byte, out reply.Sink, maxWork int64) {
+func (parse queryParser) merge(args, parts [][]byte, out reply.Sink, maxWork int64, reserve func(bytes, allocated int64) bool) {
 	q, problem := parse(args[1:], false)
 	if problem != "" { // the groups have accepted the arguments, so they are below level 13
 		q, _ = parse(args[1:], true)
 	}
 	var results []result
+	var size int64
 	for _, part := range parts {
+		const growth = 4 // the decoded samples, and those of their reduction
+		size += growth * int64(len(part))
+		if size > 1<<20 && !reserve(size, 0) {
+			out.Error(machine.ErrReadMemory)
+			return
+		}
 		var ok bool
 		results, ok = decodeResults(results, part)
 		if !ok {

@@ -104,7 +104,7 @@ func writeAnswer(j job, out reply.Sink) error {
 	return j.answer(out)
 }
 
-// A meter is a call.Meter or a commandMeter.
+// A meter counts work as a call.Meter does. It may also limit memory, as a commandMeter does.
 type meter interface {
 	Spend(units int64)
 	Within(limit int64, task func()) (completed bool)
@@ -178,7 +178,7 @@ func (c Command) Partial(ctx *call.Context, t Target) {
 
 // Merge combines the partial results of the command in args, and writes the reply. Together, the partial results must cover each key
 // exactly once. Merge replies with an error if one of them is malformed. It counts all of its work on m before it writes to out.
-func (c Command) Merge(args, partials [][]byte, out reply.Sink, m *call.Meter) {
+func (c Command) Merge(args, partials [][]byte, out reply.Sink, m meter) {
 	settings, contents, err := cutHeaders(partials)
 	if err != nil {
 		out.Error(err.Error())
