@@ -99,6 +99,9 @@ const (
 	//   - Vector searches choose the length of their walk (vector.Query.Adaptive). Queries find more spellings, and reject unknown fields
 	//     (query.Options.Variants and CheckFields). FT.SUGADD stores a text or rejects it.
 	//   - CF.INSERT stays within cf-max-expansions, and RESTORE needs room for its value.
+	//   - Temporary results and the arguments of scripts need room (Context.UseMemory), and so does a BLMOVE that has waited.
+	//   - The change feed repeats a large value whose deadline was extended or removed (package capture).
+	//   - A SORTBY without a limit keeps all rows for a later GROUPBY or a cursor.
 	//   - An unsupported regular expression in a JSON document is an error. JSON.GET reports a reply that is too long before it rejects FORMAT.
 	LevelDefaults = 13
 )
