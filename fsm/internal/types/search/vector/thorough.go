@@ -16,7 +16,7 @@ const (
 	foundOnceIn  = 16 // a walk is complete if at most one in this many of them was found only once
 
 	// The estimate cannot see a cluster of vectors that the walk has never entered. So the walk begins at several nodes, and takes at
-	// least minSteps, and half as many again as its goal has nodes.
+	// least minSteps, and half as many again as its goal has nodes. Tight clusters need more than that (clusters.go).
 	minSteps    = 64
 	startsCount = 8
 
@@ -50,12 +50,29 @@ func rangeGoal(radius float64) goal {
 	return goal{count: minWitnesses, radius: radius, steps: minSteps}
 }
 
-// thorough returns the nodes of a goal, the nearest first. It always expands the nearest open node. It is complete when no open node is
-// nearer than those of the goal, and it has missed few. complete is false if the open nodes run out before that, or if the budget does not
-// suffice.
+// thorough returns the nodes of a goal, the nearest first. complete is false if it has given up.
 func (w *walk) thorough(g goal) (nodes []candidate, complete bool) {
+	nodes, complete = w.thoroughFrom(w.severalStarts(), g)
+	if !complete {
+		return nodes, false
+	}
+	crowded, ok := w.crowdedNode(nodes)
+	if !ok {
+		return nodes, true
+	}
+	starts, complete := w.sample(g, crowded)
+	if len(starts) == 0 {
+		return nodes, complete
+	}
+	starts = append(starts, nodes...)
+	slices.SortFunc(starts, compareCandidates)
+	return w.thoroughFrom(slices.Compact(starts), g)
+}
+
+// thoroughFrom walks from the nodes in fresh, and always expands the nearest open node. It is complete when no open node is nearer than
+// those of the goal, and it has missed few. complete is false if the open nodes run out before that, or if the budget does not suffice.
+func (w *walk) thoroughFrom(fresh []candidate, g goal) (nodes []candidate, complete bool) {
 	allowed := w.left
-	fresh := w.severalStarts()
 	w.begin(fresh, g.steps)
 	w.open = w.open[:0]
 	w.best = w.best[:0]

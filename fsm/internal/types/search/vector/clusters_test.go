@@ -1,0 +1,68 @@
+package vector
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
+)
+
+// TestTightClusters: all kinds of search find 90 % of the neighbors of a query between tight clusters, where a single walk does not, and for
+// less work than a scan. A query inside a cluster pays almost nothing for that.
+func TestTightClusters(t *testing.T) {
+	const queries, k = 40, 10
+	clusters, size := testsize.Of(50, 100), testsize.Of(120, 140)
+	for _, metric := range testsize.Of([]Metric{L2}, []Metric{L2, Cosine, IP}) {
+		f := newFixture(Options{Algorithm: HNSW, Dim: 24, Metric: metric, M: testsize.Of(6, 0), EFConstruction: testsize.Of(12, 0)})
+		inCluster := func(cluster int) Vector {
+			center := rand.New(rand.NewPCG(uint64(cluster), 0))
+			return f.generate(func(int) float64 { return center.NormFloat64() + f.NormFloat64()/30 })
+		}
+		for doc := range clusters * size {
+			f.set(uint32(doc), inCluster(doc/size))
+		}
+		newWalk := func(v Vector, m module.Meter) *walk {
+			return &walk{graph: f.graph, target: v, budget: budget{m, 1 << 40}}
+		}
+		singleWalk := func(w *walk) []candidate {
+			nodes, _ := w.thoroughFrom(w.severalStarts(), nearestGoal(k, 0))
+			return nodes
+		}
+
+		var nearest, within, set, single int
+		var work, scanWork module.Tally
+		for i := range queries {
+			q := Query{Vector: inCluster(clusters + i), Exact: true}
+			radius := f.Nearest(q, k, &scanWork)[k-1].Distance
+			hits := func(found []Neighbor) int {
+				return len(slices.DeleteFunc(found, func(n Neighbor) bool { return n.Distance > radius }))
+			}
+			q.Exact, q.Adaptive = false, true
+			nearest += hits(f.Nearest(q, k, &work))
+			within += hits(f.Within(q, radius, new(module.Tally)))
+			set += hits((&Graph{graph: f.graph}).Nearest(Search{Vector: q.Vector, Count: k, Adaptive: true}, new(module.Tally)))
+			nodes := singleWalk(newWalk(q.Vector, new(module.Tally)))
+			single += len(slices.DeleteFunc(nodes, func(c candidate) bool { return c.distance > radius }))
+		}
+		t.Logf("%v: of %d neighbors, KNN finds %d, a range %d, a vector set %d, and a single walk %d; the work is %d, and %d for scans",
+			metric, queries*k, nearest, within, set, single, work, scanWork)
+		if enough := queries * k * 9 / 10; min(nearest, within, set) < enough || single >= enough || work >= scanWork {
+			t.Errorf("%v: want %d neighbors from all but the single walk, for less work than the scans", metric, enough)
+		}
+
+		var thoroughWork, singleWork module.Tally
+		for cluster := range clusters {
+			v := inCluster(cluster)
+			var once module.Tally
+			if singleWalk(newWalk(v, &once))[0].id/uint32(size) == uint32(cluster) {
+				singleWork += once
+				newWalk(v, &thoroughWork).thorough(nearestGoal(k, 0))
+			}
+		}
+		if singleWork == 0 || thoroughWork > singleWork*11/10 {
+			t.Errorf("%v: inside the clusters, the work is %d, and %d for single walks", metric, thoroughWork, singleWork)
+		}
+	}
+}
