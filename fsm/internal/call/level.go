@@ -97,7 +97,7 @@ const (
 	//   - The commands of modules have the ACL categories of Redis (acl.Membership).
 	//   - Compaction rules keep a history, variances are accurate, and the commands on time series parse their arguments in order.
 	//   - Vector searches choose the length of their walk (vector.Query.Adaptive). Queries find more spellings, and reject unknown fields
-	//     (query.Options.Variants and CheckFields). FT.SUGADD stores a text or rejects it.
+	//     (query.Options.Variants and CheckFields). A phrase stays within a field. FT.SUGADD stores a text or rejects it.
 	//   - CF.INSERT stays within cf-max-expansions, and RESTORE needs room for its value.
 	//   - Temporary results and the arguments of scripts need room (Context.UseMemory), and so does a BLMOVE that has waited.
 	//   - The change feed repeats a large value whose deadline was extended or removed (package capture).

@@ -123,7 +123,11 @@ func (s *search) intersect(m *match, within *roaring.Bitmap) {
 		m.tree = s.branchOver(m.operands)
 	}
 	if m.Proximity.Restricts() && !s.def.NoOffsets {
-		m.docs = s.filter(within, func(id uint32, rec *record) bool { return candidate{s.view, id, rec}.isClose(m) })
+		gap := 0
+		if s.level >= call.LevelDefaults && s.searchesSeveralFields(m.Node) {
+			gap = fieldGap
+		}
+		m.docs = s.filter(within, func(id uint32, rec *record) bool { return candidate{s.view, id, rec}.isClose(m, gap) })
 	}
 }
 

@@ -49,13 +49,23 @@ func (c candidate) eachWord(m *match, terms posting.List, visit func(i int)) {
 	}
 }
 
-// appendPositions appends the positions of the words through which the document matches m. As in Redis, the positions of each TEXT
-// field continue from the previous field.
-func (c candidate) appendPositions(dst []int, m *match) []int {
+// fieldGap is the number of words that a phrase or a slop counts between two fields. Scores count none, as in Redis. Nor does a query that
+// ties each word to one field: if those fields differ, it asks for a match across them.
+const fieldGap = 100
+
+// searchesSeveralFields reports whether one of the words below n may be in more than one field.
+func (v *view) searchesSeveralFields(n *query.Node) bool {
+	v.meter.Spend(1)
+	return len(n.Fields) > 1 || slices.ContainsFunc(n.Children, v.searchesSeveralFields)
+}
+
+// appendPositions appends the positions of the words through which the document matches m. The positions of each TEXT field continue from
+// the previous field, after a gap.
+func (c candidate) appendPositions(dst []int, m *match, gap int) []int {
 	if !c.matches(m) {
 		return dst
 	}
-	c.eachOperand(m, func(operand *match) { dst = c.appendPositions(dst, operand) })
+	c.eachOperand(m, func(operand *match) { dst = c.appendPositions(dst, operand, gap) })
 	if m.Op != query.Words {
 		return dst
 	}
@@ -73,16 +83,18 @@ func (c candidate) appendPositions(dst []int, m *match) []int {
 				dst = cell.terms.AppendPositions(dst, i, base)
 			})
 		}
-		base += int(cell.span)
+		if cell.span > 0 {
+			base += int(cell.span) + gap
+		}
 	}
 	return dst
 }
 
 // positions returns the sorted positions for each operand of m that has any.
-func (c candidate) positions(m *match) (lists [][]int) {
+func (c candidate) positions(m *match, gap int) (lists [][]int) {
 	used := c.memory.Used
 	c.eachOperand(m, func(operand *match) {
-		if list := c.appendPositions(nil, operand); len(list) > 0 {
+		if list := c.appendPositions(nil, operand, gap); len(list) > 0 {
 			c.meter.SpendSorting(len(list), 0)
 			slices.Sort(list)
 			lists = append(lists, list)
@@ -93,8 +105,8 @@ func (c candidate) positions(m *match) (lists [][]int) {
 }
 
 // isClose reports whether the words that match the operands of the intersection m are as close together as m.Proximity requires.
-func (c candidate) isClose(m *match) bool {
-	lists := c.positions(m)
+func (c candidate) isClose(m *match, gap int) bool {
+	lists := c.positions(m, gap)
 	if len(lists) < 2 {
 		return true
 	}
@@ -200,7 +212,7 @@ func (c candidate) spread(m *match) float64 {
 	if c.def.NoOffsets || len(m.operands) < 2 {
 		return 1
 	}
-	lists := c.positions(m)
+	lists := c.positions(m, 0)
 	squares := 0.0
 	for i := 1; i < len(lists); i++ {
 		width, _ := narrowest([][]int{lists[i-1], lists[i]}, false, c.meter)

@@ -2,7 +2,6 @@ package query
 
 import (
 	"math"
-	"strings"
 
 	"github.com/redraftdb/redraft/fsm/geo"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
@@ -80,39 +79,6 @@ func (p *parser) missing() *Node {
 		p.failAt(name, errNoIndexMissing)
 	}
 	return fieldNode(Missing, f)
-}
-
-// tags reads the alternatives between the braces of "@field:{a | b}".
-func (p *parser) tags(name token) *Node {
-	f := p.field(name, schema.Tag)
-	n := fieldNode(Tags, f)
-	fold := text.Lower
-	if f != nil {
-		fold = f.FoldTag
-	}
-	for more := true; more; more = p.accept('|') {
-		if p.token.isPattern() {
-			pattern := p.pattern()
-			pattern.Text = fold(pattern.Text)
-			p.addPattern(n, pattern)
-			continue
-		}
-		first := p.termToken()
-		words := []string{p.text(first)}
-		for p.token.isTerm() {
-			words = append(words, p.text(p.termToken()))
-		}
-		tag := strings.Join(words, " ")
-		if tag == "" && (first.kind != parameter || p.basic) { // an empty parameter is not a mistake in the query
-			p.requireIndexEmpty(n.Fields)
-		}
-		if f != nil && !f.CaseSensitive {
-			n.Terms = append(n.Terms, p.spellings(fold(tag))...)
-		} else {
-			n.Terms = append(n.Terms, fold(tag))
-		}
-	}
-	return n
 }
 
 // bracketed reads what is between the square brackets of "@field:[...]": a numeric range, a circle, a shape or a VECTOR_RANGE.

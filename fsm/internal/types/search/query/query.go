@@ -41,7 +41,8 @@ type Options struct {
 
 	// Basic leaves out what feature level 12 has added or corrected.
 	Basic bool
-	// Variants adds what feature level 13 finds: phrases across line breaks, both forms of a final sigma, and synonyms of several words.
+	// Variants adds what feature level 13 finds: phrases across line breaks, both forms of a final sigma, synonyms of several words, and
+	// tags as they are written.
 	Variants bool
 	// CheckFields makes an unknown field, or one of the wrong kind, an error in dialect 1 and in InFields too. It needs feature level 13.
 	CheckFields bool

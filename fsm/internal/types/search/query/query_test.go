@@ -170,5 +170,7 @@ func FuzzParse(f *testing.F) {
 		testsize.WithinSecond(t)
 		explain(def, input, Options{Dialect: 1})
 		explain(def, input, Options{Dialect: 2})
+		explain(def, input, Options{Dialect: 1, Variants: true})
+		explain(def, input, Options{Dialect: 2, Variants: true})
 	})
 }

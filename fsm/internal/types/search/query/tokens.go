@@ -18,6 +18,7 @@ type tokens struct {
 	lexer
 	token, following token  // the next two tokens
 	lastText         string // text of the latest token that had any, for error messages
+	lastOffset       int    // offset of the latest token
 	count, bytes     int    // counted against MaxTokens and MaxBytes
 	basic            bool   // see Options.Basic
 	params           map[string][]byte
@@ -57,6 +58,7 @@ func (s *tokens) advance() token {
 	if t.text != "" {
 		s.lastText = t.text
 	}
+	s.lastOffset = t.offset
 	s.token = s.following
 	s.following = s.next()
 	s.countToken()
