@@ -31,7 +31,7 @@ func (rf *Raft) raftSalvageCommands() []*command.Spec {
 		{Name: "abandon", Usage: "group [group ...]", Summary: "Give up on data groups that have permanently lost their majority",
 			Level: fsm.LevelGroups, Complexity: "O(N) where N is the number of groups", Flags: flags,
 			Handler: session.Handler(rf.raftAbandon)},
-		{Name: "salvage", Usage: "group [COPY | EMPTY slots]",
+		{Name: "salvage", Usage: "group [COPY [FORCE] | EMPTY slots]",
 			Summary: "Describe this node's copy of an abandoned group, or serve the group's slots again, either with that copy's keys " +
 				"or empty",
 			Level: fsm.LevelGroups, Complexity: "O(N) where N is the number of keys in the group", Flags: flags,
@@ -103,7 +103,8 @@ func (rf *Raft) isAlive(ctx context.Context, number int) bool {
 
 func (rf *Raft) raftSalvage(caller session.Caller, args [][]byte, out reply.Sink) {
 	number, err := strconv.Atoi(string(args[2]))
-	withCopy := len(args) == 4 && command.IsWord(args[3], "COPY")
+	force := len(args) == 5 && command.IsWord(args[4], "FORCE")
+	withCopy := (len(args) == 4 || force) && command.IsWord(args[3], "COPY")
 	var emptySlots slots.Set
 	problem := ""
 	switch {
@@ -123,7 +124,7 @@ func (rf *Raft) raftSalvage(caller session.Caller, args [][]byte, out reply.Sink
 	if problem == "" {
 		problem = caller.Client().Untimed(func() string {
 			caller.HandOff() // salvage may read a whole group from disk
-			if err := rf.salvage(out, number, withCopy, emptySlots); err != nil {
+			if err := rf.salvage(out, number, withCopy, force, emptySlots); err != nil {
 				return "ERR " + errs.OneLine(err.Error())
 			}
 			return ""
@@ -141,9 +142,9 @@ var (
 	errSalvaging   = errors.New("this node is executing another RAFT SALVAGE")
 )
 
-// salvage executes RAFT SALVAGE. withCopy is set for the COPY option, and emptySlots holds the argument of EMPTY. With neither option, it
-// only describes this node's copy of the group. It writes a reply unless it returns an error.
-func (rf *Raft) salvage(out reply.Sink, number int, withCopy bool, emptySlots slots.Set) error {
+// salvage executes RAFT SALVAGE. withCopy is set for the COPY option, force for COPY FORCE, and emptySlots holds the argument of EMPTY.
+// With no option, it only describes this node's copy of the group. It writes a reply unless it returns an error.
+func (rf *Raft) salvage(out reply.Sink, number int, withCopy, force bool, emptySlots slots.Set) error {
 	m := rf.Node.ClusterMap()
 	g := m.Group(number)
 	switch {
@@ -170,7 +171,12 @@ func (rf *Raft) salvage(out reply.Sink, number int, withCopy bool, emptySlots sl
 			return errNoKeptCopy
 		}
 		available = machine.Ownership().Complete()
-		if pending := machine.PartStatus().Pending; pending > 0 {
+		pending := machine.PartStatus().Pending
+		if pending > 0 && !force {
+			return fmt.Errorf("this copy has transactions across groups that have not run there (%d), and their other groups may have applied "+
+				"them: to accept that, add FORCE, and check the data afterwards", pending)
+		}
+		if pending > 0 {
 			rf.Node.Log.Warn("the salvaged copy has transactions that have not run there; they may have been applied in other groups",
 				"group", number, "transactions", pending)
 		}

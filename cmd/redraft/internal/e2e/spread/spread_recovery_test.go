@@ -118,7 +118,8 @@ func testSalvagePendingTransaction(t *harness.T) {
 		}
 	}
 	c.Admin(abandon...)
-	holder.Salvage(lost.Number, "COPY")
+	holder.ExpectErrorEventually("add FORCE", "RAFT", "SALVAGE", strconv.Itoa(lost.Number), "COPY")
+	holder.Salvage(lost.Number, "COPY", "FORCE")
 	holder.AwaitOutput("the salvaged copy has transactions that have not run there", 1)
 	holder.Expect([]string{key}, []string{"old"})
 }
