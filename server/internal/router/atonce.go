@@ -96,7 +96,7 @@ func (f fanOut) runAtOnce(out *output.Buffer, flushed slots.Set) (replies []grou
 	shares, obstacle := f.divideAllKeys(flushed)
 	var parts []Call
 	if obstacle == "" {
-		parts = f.client.runShares(fsm.PartHead{}, shares)
+		parts = f.client.runShares(new(Request), fsm.PartHead{}, shares)
 		obstacle = obstacleTo(parts)
 	}
 	for i := 0; i < len(parts) && obstacle == ""; i++ {
@@ -110,7 +110,11 @@ func (f fanOut) runAtOnce(out *output.Buffer, flushed slots.Set) (replies []grou
 		case len(elements) != 1 || output.ErrorText(elements[0]) == fsm.ReplySlotsArrived:
 			obstacle = errs.KeysHeld
 		case output.ErrorText(elements[0]) != "":
-			call.failOrWait(output.ErrorText(elements[0]), out)
+			problem := output.ErrorText(elements[0])
+			if !flushed.IsEmpty() && !fsm.IsIndexBusy(problem) && slices.ContainsFunc(parts, hasFlushed) { // the index has just been redefined
+				problem = errs.Partial + problem
+			}
+			call.failOrWait(problem, out)
 			return nil, false
 		default:
 			replies = append(replies, groupReply{slots: *shares[i].slots, reply: slices.Clip(elements[0])})
@@ -126,6 +130,12 @@ func (f fanOut) runAtOnce(out *output.Buffer, flushed slots.Set) (replies []grou
 		call.fail(obstacle)
 	}
 	return nil, false
+}
+
+// hasFlushed reports whether a group has answered its part of a flush with the slots that it has flushed.
+func hasFlushed(part Call) bool {
+	elements := output.ElementsOf(part.Reply)
+	return len(elements) == 1 && output.ErrorText(elements[0]) == ""
 }
 
 // divideAllKeys returns a share for each group that has keys of the call. If one of them is known to have no leader, it returns that

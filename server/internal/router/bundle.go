@@ -20,6 +20,13 @@ import (
 // A bundle must replace at least minBundleCommits runs with writes. Two runs take as long as a bundle, and hold no keys.
 const minBundleCommits = 3
 
+// bundleBuffers are reused by the bundles of a request.
+type bundleBuffers struct {
+	calls  []*Call
+	queues []Call  // copies of the calls, ordered by group
+	parts  Request // the nested request
+}
+
 // runBundle runs the next calls as a bundle, if that is worthwhile. It reports whether they have got their results.
 func (r *Request) runBundle() (done bool) {
 	c, s := r.client, &r.sequence
@@ -30,8 +37,12 @@ func (r *Request) runBundle() (done bool) {
 	r.enterGroup(elsewhere)
 	r.appendPushes()
 	r.holdPushesIfCached()
-	shares, publishes := divideBundle(calls)
-	results := c.runShares(fsm.PartHead{Bundle: true, Publishes: publishes}, shares)
+	b := r.bundling
+	b.queues = slices.Grow(b.queues[:0], len(calls))[:len(calls)]
+	defer clear(b.queues)
+	defer b.parts.Clear()
+	shares, publishes := divideBundle(calls, b.queues)
+	results := c.runShares(&b.parts, fsm.PartHead{Bundle: true, Publishes: publishes}, shares)
 	switch obstacle := obstacleTo(results); obstacle {
 	case "":
 		takeBundleReplies(calls, results)
@@ -50,8 +61,11 @@ func (r *Request) nextBundle() []*Call {
 	if len(r.retries.expired) > 0 {
 		return nil
 	}
+	if r.bundling == nil {
+		r.bundling = new(bundleBuffers)
+	}
 	var (
-		calls       []*Call
+		calls       = r.bundling.calls[:0]
 		led         []int // groups that are not known to lack a leader
 		size, reads int
 		runs        int  // runs with a write so far
@@ -85,6 +99,7 @@ func (r *Request) nextBundle() []*Call {
 			saved = runs
 		}
 	}
+	r.bundling.calls = calls
 	if saved < minBundleCommits {
 		return nil
 	}
@@ -116,8 +131,9 @@ func (r *Request) expectsWrite(script *Call) bool {
 	return !hint.ReadsOnly && (c.node.ScriptWrites.HasWritten(hint.Name) || c.router.ledGroup(r.clusterMap) == core.RootGroup)
 }
 
-// divideBundle gives each group its calls, and reports whether there are messages among them.
-func divideBundle(calls []*Call) (shares []share, publishes bool) {
+// divideBundle gives each group copies of its calls, and reports whether there are messages among them. It stores the copies in room, which
+// must have the length of calls.
+func divideBundle(calls []*Call, room []Call) (shares []share, publishes bool) {
 	var sizes []int
 	for _, call := range calls {
 		at, found := searchShare(shares, call.group)
@@ -128,7 +144,6 @@ func divideBundle(calls []*Call) (shares []share, publishes bool) {
 		sizes[at]++
 		publishes = publishes || call.is(command.PubSub)
 	}
-	room := make([]Call, len(calls))
 	for i, n := range sizes {
 		shares[i].queue = room[:0:n]
 		room = room[n:]

@@ -39,6 +39,7 @@ type Request struct {
 	retries    retries
 	sequence   sequence
 	reading    readBuffers
+	bundling   *bundleBuffers // nil until needed
 }
 
 // rules say where the calls of a request may run, and which calls are retried.
@@ -285,7 +286,9 @@ func (r *Request) Clear() {
 	r.clusterMap = nil
 	r.retries = retries{}
 	r.sequence = sequence{}
-	r.client.pushes.held = false
+	if r.receiver != nil {
+		r.client.pushes.held = false
+	}
 	for _, b := range r.batches[:cap(r.batches)] {
 		if b != nil {
 			b.local.clear()
@@ -298,4 +301,5 @@ func (r *Request) Shrink() {
 	r.calls = nil
 	r.batches = nil
 	r.reading = readBuffers{}
+	r.bundling = nil
 }

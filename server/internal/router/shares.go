@@ -26,10 +26,11 @@ func searchShare(shares []share, group int) (at int, found bool) {
 	return slices.BinarySearchFunc(shares, group, func(s share, group int) int { return cmp.Compare(s.group, group) })
 }
 
-// runShares makes one attempt to run a transaction, and returns the call of each part. The shares must be ordered by group. head says what
-// kind of transaction it is.
-func (c *Client) runShares(head fsm.PartHead, shares []share) []Call {
-	r := Request{client: c, rules: rules{whole: true, noRetry: true}, calls: make([]Call, 0, len(shares))}
+// runShares makes one attempt to run a transaction in the empty request r, and returns the call of each part. The shares must be ordered by
+// group. head says what kind of transaction it is.
+func (c *Client) runShares(r *Request, head fsm.PartHead, shares []share) []Call {
+	r.client = c
+	r.rules = rules{whole: true, noRetry: true}
 	head.Groups = make([]int, len(shares))
 	for i, s := range shares {
 		head.Groups[i] = s.group
