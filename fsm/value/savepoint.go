@@ -137,12 +137,36 @@ const savedBlock = 32 << 10
 // Overwriting must be called before b is changed in place. b must not be in a cell that a rollback frees.
 func (m *Memory) Overwriting(b []byte) {
 	if m.savepoint.journaling && len(b) > 0 {
-		m.Journal(Undo{Target: overwritten{}, Bytes: b})
-		m.Journal(Undo{Target: savedBytes{}, Bytes: m.Save(b)})
+		m.journalBytes(b)
 	}
 }
 
-// An overwritten slice takes two elements of the journal: the slice, and then its old contents.
+func (m *Memory) journalBytes(b []byte) {
+	const wordSize = 8
+	if len(b) > wordSize {
+		m.Journal(Undo{Target: overwritten{}, Bytes: b})
+		m.Journal(Undo{Target: savedBytes{}, Bytes: m.Save(b)})
+		return
+	}
+	var word uint64
+	for i, old := range b {
+		word |= uint64(old) << (8 * i)
+	}
+	m.Journal(Undo{Target: savedWord{}, Bytes: b, N: word})
+}
+
+// A savedWord is an overwritten slice that is so short that Undo.N has its old contents. Filters and sketches journal several for each item
+// (BenchmarkSavepoint).
+type savedWord struct{}
+
+// Undo implements Undoer.
+func (savedWord) Undo(_ *Memory, u *Undo) {
+	for i := range u.Bytes {
+		u.Bytes[i] = byte(u.N >> (8 * i))
+	}
+}
+
+// A longer overwritten slice takes two elements of the journal: the slice, and then its old contents.
 type (
 	overwritten struct{}
 	savedBytes  struct{}

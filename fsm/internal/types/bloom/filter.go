@@ -194,6 +194,14 @@ func (f *filter) CopyTo(to *value.Memory, _ value.Cells) value.Large {
 }
 
 func (f *filter) clone() *filter {
+	if len(f.layers) == 1 { // one allocation instead of two, for each script that adds an item (BenchmarkSavepoint)
+		c := &struct {
+			filter
+			only [1]layer
+		}{*f, [1]layer(f.layers)}
+		c.layers = c.only[:]
+		return &c.filter
+	}
 	c := *f
 	c.layers = slices.Clone(f.layers)
 	return &c
