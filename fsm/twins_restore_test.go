@@ -14,6 +14,8 @@ import (
 var mayDifferAfterRestore = []string{
 	// Their layout in memory depends on their history. TestTwins compares their contents and their behavior.
 	"call.State.Databases", "call.State.Blocked", "once.Store", "watch.Changes", "catalog.Index.Index", "catalog.Catalog.prefixes",
+	// The same holds for these trees. The suite of component messages compares their contents.
+	"messages.census.channels", "messages.census.patterns",
 	// They are set before each use.
 	"call.State.Sent", "call.State.Observed", "replication.Stream.itemStart", "replication.Stream.selectStart", "state.State.AccessTime",
 	// They belong to one node.
