@@ -254,7 +254,7 @@ func serverLayerImports() map[string][]string {
 		"server/internal/groups": {"server/internal/remote", "server/internal/presence", "server/internal/coordinator", "fsm/wire", "server/internal/seeded", "fsm/eviction", "cluster/panics", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem",
 			"server/controller", "server/forward", "server/internal/commands", "server/internal/core", "server/internal/errs",
 			"server/internal/output", "server/maxmemory", "server/pubsub", "server/push", "server/relay", "server/resp", "server/running",
-			"server/tracking"},
+			"server/pubsub/peers", "server/tracking"},
 		"server/internal/leaders": {"cluster/panics", "fsm/clustermap", "fsm/command", "fsm/slots", "server/internal/core",
 			"server/internal/groups", "server/topology"},
 		"server/internal/router": {"server/internal/seeded", "fsm/reply", "fsm/value/number", "fsm/wire", "server/internal/coordinator",

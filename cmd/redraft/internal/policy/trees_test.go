@@ -13,7 +13,8 @@ import (
 func TestTreesAreCompiledOnce(t *testing.T) {
 	const search = "fsm/internal/types/search/"
 	owners := []string{"fsm/blocked", "fsm/internal/idempotence", "fsm/keyspace", "fsm/value/stream", search + "catalog", search + "index",
-		search + "lexicon", search + "posting", search + "vector", "fsm/internal/types/timeseries/chunk", "fsm/internal/types/vectorset"}
+		search + "lexicon", search + "posting", search + "vector", "fsm/internal/types/timeseries/chunk", "fsm/internal/types/vectorset",
+		"fsm/internal/components/messages"}
 
 	packages := map[string]string{} // by archive
 	for line := range strings.Lines(goOutput(t, "list", "-export", "-f", "{{.ImportPath}} {{.Export}}", "./fsm/...")) {
