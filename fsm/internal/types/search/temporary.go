@@ -46,32 +46,34 @@ func temporaryCommands() []*command.Spec {
 }
 
 // TemporaryIndexes are the temporary indexes of a machine.
-type TemporaryIndexes struct{ search *Search }
+//
+// It has no *Search, because every package that uses a machine would then load the types of all indexes, and compile their generic methods.
+type TemporaryIndexes struct{ machine *machine.Machine }
 
 // Temporary returns the temporary indexes.
-func (s *Search) Temporary() TemporaryIndexes { return TemporaryIndexes{s} }
+func (s *Search) Temporary() TemporaryIndexes { return TemporaryIndexes{s.machine} }
 
 // Exist reports whether there are any. It takes no lock.
-func (t TemporaryIndexes) Exist() bool { return t.search.temporary.Load() }
+func (t TemporaryIndexes) Exist() bool { return Of(t.machine).temporary.Load() }
 
 // Has reports whether a name or an alias stands for a temporary index. It may wait for the read lock.
 func (t TemporaryIndexes) Has(name string) bool {
 	if !t.Exist() {
 		return false
 	}
-	t.search.machine.RLock()
-	defer t.search.machine.RUnlock()
-	x := t.search.indexes().Find(name)
+	t.machine.RLock()
+	defer t.machine.RUnlock()
+	x := Of(t.machine).indexes().Find(name)
 	return x != nil && x.IsTemporary()
 }
 
 // TakeUses returns the item that tells group 0 which temporary indexes this machine has used since the last call, or nil if there are none.
 // It waits for the read lock.
 func (t TemporaryIndexes) TakeUses() []byte {
-	t.search.machine.RLock()
-	defer t.search.machine.RUnlock()
+	t.machine.RLock()
+	defer t.machine.RUnlock()
 	words := []string{nameUseIndexes}
-	for _, x := range t.search.indexes().Temporary() {
+	for _, x := range Of(t.machine).indexes().Temporary() {
 		if x.TakeUse() {
 			words = append(words, idOf(x))
 		}
@@ -85,12 +87,12 @@ func (t TemporaryIndexes) TakeUses() []byte {
 // NextExpiry returns the earliest deadline of a temporary index in ms since the epoch, or 0 if there is none or this is not group 0.
 // sweeping says whether an index has already expired. NextExpiry waits for the read lock.
 func (t TemporaryIndexes) NextExpiry() (deadline int64, sweeping bool) {
-	t.search.machine.RLock()
-	defer t.search.machine.RUnlock()
-	for _, x := range t.search.indexes().Temporary() {
+	t.machine.RLock()
+	defer t.machine.RUnlock()
+	for _, x := range Of(t.machine).indexes().Temporary() {
 		if x.Expired() {
 			sweeping = true
-		} else if t.search.machine.State().Ownership.Group == 0 && (deadline == 0 || x.Deadline() < deadline) {
+		} else if t.machine.State().Ownership.Group == 0 && (deadline == 0 || x.Deadline() < deadline) {
 			deadline = x.Deadline()
 		}
 	}
