@@ -9,10 +9,13 @@ import (
 // Timeout is how long a test waits for something that must happen.
 const Timeout = 30 * time.Second
 
-// The pause between two checks of a condition grows from firstPause to longestPause, so that a long wait costs little.
+// The pause between two checks of a condition grows quickly from firstPause to usualPause. In a long wait it is a share of the time so
+// far, up to longestPause. In simulated time, the checks are often all that a wait costs.
 const (
 	firstPause   = time.Millisecond
-	longestPause = 10 * time.Millisecond
+	usualPause   = 10 * time.Millisecond
+	longestPause = 100 * time.Millisecond
+	pauseDivisor = 40
 )
 
 // Condition is what a test waits for. It holds if it returns true, or no error.
@@ -31,13 +34,14 @@ func Eventually[C Condition](t testing.TB, description string, condition C) {
 
 // Poll waits until a condition holds. After the timeout it returns the condition's last error.
 func Poll[C Condition](timeout time.Duration, condition C) error {
-	deadline := time.Now().Add(timeout)
-	for pause := firstPause; ; pause = min(pause+pause/8, longestPause) {
+	began := time.Now()
+	for pause := firstPause; ; pause = min(pause+pause/8, usualPause) {
 		err := check(condition)
-		if err == nil || time.Now().After(deadline) {
+		waited := time.Since(began)
+		if err == nil || waited > timeout {
 			return err
 		}
-		time.Sleep(pause)
+		time.Sleep(max(pause, min(waited/pauseDivisor, longestPause)))
 	}
 }
 

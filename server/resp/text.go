@@ -23,7 +23,8 @@ func OneLine(s string) string {
 // InfoName turns s into a valid name for an INFO field. Characters that have a special meaning in INFO become underscores, as in Redis.
 func InfoName(s string) string {
 	return strings.Map(func(r rune) rune {
-		if strings.ContainsRune(" #:,=", r) {
+		switch r {
+		case ' ', '#', ':', ',', '=':
 			return '_'
 		}
 		return r

@@ -28,6 +28,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // T is a test, with the network and the environment of its nodes.
@@ -45,6 +46,7 @@ type simulation struct {
 	network       *memnet.Network
 	nextPort      int
 	ranSubcommand atomic.Bool
+	infoSections  sync.Map // the section of INFO, by field; see Node.InfoField
 }
 
 // awaitLeftovers waits for goroutines that would have ended with the process of a subcommand. After many failures to connect, a pool of
@@ -95,6 +97,7 @@ var simulationTurns = sync.OnceValue(func() chan struct{} { return make(chan str
 
 // SimulatedAlone is like AlwaysSimulated, but no other test of the package runs at the same time. That is for tests that measure the heap.
 func SimulatedAlone(t *testing.T, test func(*T)) {
+	prepareHeap()
 	now := time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(now)) // a bubble starts in the year 2000, long before the timestamps of files
@@ -103,6 +106,17 @@ func SimulatedAlone(t *testing.T, test func(*T)) {
 		test(&T{T: t, embedded: true, simulation: s, env: defaultEnv()})
 	})
 }
+
+// prepareHeap makes page faults rarer. Each test builds a cluster and drops it, so the runtime would get its memory in small pages, return
+// it, and get it again. The result is a ballast, which is never touched, and makes the runtime keep more free memory.
+var prepareHeap = sync.OnceValue(func() []byte {
+	if RaceDetector { // it needs several times the memory
+		return nil
+	}
+	ballast := make([]byte, 64<<20)
+	redistest.UseHugePages(512)
+	return ballast
+})
 
 // Loopback runs a test in real time. Its nodes are in this process, and use TCP, so that other programs reach them.
 func Loopback(t *testing.T, test func(*T)) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/resp/client"
@@ -33,19 +34,31 @@ func (p *Node) AppliedIndex() string {
 	return index
 }
 
-// InfoField returns a field of INFO.
+// InfoField returns a field of INFO. Tests poll fields, and INFO everything is expensive, so a simulation remembers their sections.
 func (p *Node) InfoField(name string) (string, error) {
-	section := "everything"
+	remembered := new(sync.Map)
+	if s := p.T.simulation; s != nil {
+		remembered = &s.infoSections
+	}
+	sections := []string{"everything"}
 	if strings.HasPrefix(name, "raft_") {
-		section = "raft" // much cheaper, and tests poll these fields
+		sections = []string{"raft"}
+	} else if known, ok := remembered.Load(name); ok {
+		sections = []string{known.(string), "everything"}
 	}
-	info, err := p.Ask("INFO", section)
-	if err != nil {
-		return "", err
-	}
-	for line := range strings.Lines(fmt.Sprint(info)) {
-		if value, ok := strings.CutPrefix(line, name+":"); ok {
-			return strings.TrimSpace(value), nil
+	for _, section := range sections {
+		info, err := p.Ask("INFO", section)
+		if err != nil {
+			return "", err
+		}
+		for line := range strings.Lines(fmt.Sprint(info)) {
+			if title, ok := strings.CutPrefix(line, "# "); ok {
+				section = strings.TrimSpace(title)
+			}
+			if value, ok := strings.CutPrefix(line, name+":"); ok {
+				remembered.Store(name, section)
+				return strings.TrimSpace(value), nil
+			}
 		}
 	}
 	return "", fmt.Errorf("INFO of %s has no field %s", p.Name, name)
