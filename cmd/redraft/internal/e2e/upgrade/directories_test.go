@@ -75,7 +75,7 @@ var (
 var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "1fcac00": 5, "level6": 6, "level7": 7,
 	"level8": 8, "level9": 9, "level10": 10, "469785a3": 11, "debbec15": 12}
 
-var directoriesSeed = flag.Int("directories.seed", 0, "1 or 2 chooses a half of the old data directories; 0 means a random one")
+var directoriesSeed = flag.Int("directories.seed", 0, "1 to 6 chooses a sixth of the old data directories; 0 means a random one")
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
@@ -84,7 +84,7 @@ type question struct {
 }
 
 // TestOldDirectories opens each of the old data directories with this version. The replies must be those of the old version.
-// The short form opens half of the directories.
+// The short form opens a sixth of the directories.
 func TestOldDirectories(t *testing.T) {
 	t.Parallel()
 	archives, err := filepath.Glob(filepath.Join(directories, "*.tar.bz2"))
@@ -99,7 +99,7 @@ func TestOldDirectories(t *testing.T) {
 		t.Fatalf("found %d archives, want %d (error %v)", len(archives), want, err)
 	}
 	if !harness.UpgradeTests() {
-		archives = oneStoreOfEach(t, archives)
+		archives = sampleArchives(t, archives)
 	}
 	for _, archive := range archives {
 		name := strings.TrimSuffix(filepath.Base(archive), ".tar.bz2")
@@ -107,21 +107,26 @@ func TestOldDirectories(t *testing.T) {
 	}
 }
 
-// oneStoreOfEach returns half of the archives: for each version and content, the archive of one store. The stores take turns, and a seed
-// decides which of them begins.
-func oneStoreOfEach(t *testing.T, archives []string) (chosen []string) {
+// sampleArchives returns a sixth of the archives: for every third version and content, the archive of one store. The stores take turns. The
+// seeds 1 to 6 together cover all archives.
+func sampleArchives(t *testing.T, archives []string) (chosen []string) {
 	seed := *directoriesSeed
 	if seed == 0 {
-		seed = 1 + rand.N(2)
+		seed = 1 + rand.N(6)
 	}
 	t.Logf("-directories.seed %d; REDRAFT_UPGRADE=1 opens all directories", seed)
+	pairs := 0
 	for _, archive := range archives {
 		dir, name := filepath.Split(archive)
 		version, content, found := strings.Cut(name, "-wal-")
 		if !found {
 			continue
 		}
-		if (len(chosen)+versionLevels[version]+seed)%2 == 0 {
+		pairs++
+		if (pairs+seed)%3 != 0 {
+			continue
+		}
+		if (pairs+versionLevels[version]+seed)%2 == 0 {
 			archive = dir + version + "-boltdb-" + content
 		}
 		chosen = append(chosen, archive)
