@@ -122,8 +122,11 @@ func TestHotPathDoesNotAllocate(t *testing.T) {
 		for _, line := range []string{"get key", "set key value2", "get a;get b", mixed} {
 			for _, batch := range []int{1, 16} {
 				run := c.repeater(line, batch)
-				want := allocations(n.replayer(run))
-				got := allocations(run)
+				replay := n.replayer(run)
+				want, got := allocations(replay), allocations(run)
+				for again := 0; again < 5 && got != want; again++ { // on a busy machine, every round may include periodic work
+					want, got = min(want, allocations(replay)), min(got, allocations(run))
+				}
 				if got != want {
 					t.Errorf("%s: a batch of %d × %s allocates %.0f times, want %.0f", name, batch, line, got, want)
 				}

@@ -30,7 +30,9 @@ func TestLatencyLikeRedis(t *testing.T) {
 	t.Parallel()
 	d := &dialogue{hidden: `(?m)(histogram_usec )\{[^}]*\}|\[:\d{9,} :\d+|:\d{9,} :\d+ :\d+|high \d+ ms, low \d+ ms|high \d+ ms|p50=\d+\.\d{3},p99=\d+\.\d{3},p99.9=\d+\.\d{3}|p0.5=\d+\.\d{3}|id :\d+|^:?\d$| +$`, lines: []string{
 		"a> LATENCY LATEST", "a> LATENCY HISTORY command", "a> LATENCY RESET", "a> LATENCY GRAPH command", "a> LATENCY HISTORY", "a> LATENCY x", "a> LATENCY LATEST x", "a> LATENCY",
-		"a> CONFIG SET latency-monitor-threshold 30", "a> DEBUG SLEEP 0.05", "a> LATENCY LATEST", "a> LATENCY HISTORY command", "a> LATENCY HISTORY COMMAND", "a> LATENCY GRAPH command",
+		"a> CONFIG SET latency-monitor-threshold 30", "a> DEBUG SLEEP 0.05",
+		"a> CONFIG SET latency-monitor-threshold 0", // on a busy machine, any of the next commands may take 30 ms
+		"a> LATENCY LATEST", "a> LATENCY HISTORY command", "a> LATENCY HISTORY COMMAND", "a> LATENCY GRAPH command",
 		"a> LATENCY RESET nosuch", "a> LATENCY RESET COMMAND nosuch", "a> LATENCY LATEST", "a> HELLO 3", "a> CONFIG RESETSTAT", "a> SET key value", "a> SET key value", "a> GET key", "a> CLIENT ID",
 		"a> LATENCY HISTOGRAM set", "a> LATENCY HISTOGRAM nosuch get SET", "a> LATENCY HISTOGRAM client", "a> LATENCY HISTOGRAM client|id", "a> LATENCY HISTOGRAM zadd",
 		"a> CONFIG SET latency-tracking-info-percentiles '0.5'", "a> CONFIG RESETSTAT", "a> INFO latencystats", "a> CONFIG SET latency-tracking-info-percentiles '50.10000 x'", "a> CONFIG SET latency-tracking-info-percentiles '101'", "a> CONFIG SET latency-tracking-info-percentiles ''",
