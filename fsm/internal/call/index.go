@@ -7,8 +7,8 @@ import "github.com/redraftdb/redraft/fsm/reply"
 type IndexHooks struct {
 	SlotHooks
 	// Merge writes the reply to a query from the partial results of all groups. It writes an error instead if merging needs more than
-	// maxWork units of work, or more memory than reserve grants. reserve is like Limiter.ReserveLocally.
-	Merge func(args, results [][]byte, out reply.Sink, maxWork int64, reserve func(bytes, allocated int64) bool)
+	// maxWork units of work, or more memory than ReserveFor(out) grants.
+	Merge func(args, results [][]byte, out reply.Sink, maxWork int64)
 	// NextRound returns the arguments with which all groups must run a query again, before their results can be merged. It returns nil
 	// if the results are ready, and an error text if they are unusable. args are the arguments that produced the results.
 	NextRound func(args, results [][]byte) (next [][]byte, problem string)
@@ -25,3 +25,17 @@ type IndexHooks struct {
 // A CursorOption reports whether a query asks for its rows in pages of count rows. The machine still answers with all rows, and the server
 // stores them for the cursor.
 type CursorOption func(args [][]byte) (count int, maxIdleMS int64, ok bool)
+
+// A ReservingSink is the sink of IndexHooks.Merge if the merge has to reserve its working memory.
+type ReservingSink struct {
+	reply.Sink
+	Reserve func(bytes, allocated int64) bool // like Limiter.ReserveLocally
+}
+
+// ReserveFor returns the function with which a merge that writes to out reserves memory.
+func ReserveFor(out reply.Sink) func(bytes, allocated int64) bool {
+	if s, ok := out.(ReservingSink); ok {
+		return s.Reserve
+	}
+	return func(int64, int64) bool { return true }
+}

@@ -8,7 +8,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -123,10 +122,10 @@ func (r *Recorder) recordDueRenewals() {
 }
 
 // RecordRenewedIn records the renewed keys in some slots now, because the group is giving these slots away. It must still have their keys.
-func (r *Recorder) RecordRenewedIn(leaving slots.Set) {
+func (r *Recorder) RecordRenewedIn(isLeaving func(slot int) bool) {
 	r.EndUnit()
 	for _, k := range slices.Clone(r.renewals.queue) {
-		if leaving.Has(int(command.Slot([]byte(k.name)))) {
+		if isLeaving(int(command.Slot([]byte(k.name)))) {
 			r.recordRenewed(k.name)
 		}
 	}

@@ -196,7 +196,7 @@ func (f *Feed) databasesChanged(c machine.DatabaseChange) {
 			r.Swapped(c.DB, c.Other)
 		}
 	case machine.SlotsLost:
-		r.RecordRenewedIn(st.Ownership.Outgoing.Slots)
+		r.RecordRenewedIn(st.Ownership.Outgoing.Slots.Has)
 		r.Mark(changefeed.Gave, st.Ownership.Group, st.Ownership.LastAttempt)
 	case machine.SlotsGained:
 		r.Mark(changefeed.Took, c.Attempt.From, c.Attempt.Number)

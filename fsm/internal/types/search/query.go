@@ -145,7 +145,7 @@ func nextRound(args, results [][]byte) (next [][]byte, problem string) {
 
 // merge combines the groups' partial results into one reply, provided that all have the same revision. It is the command's
 // call.IndexHooks.Merge.
-func (r reader) merge(args, results [][]byte, out reply.Sink, work int64, reserve func(bytes, allocated int64) bool) {
+func (r reader) merge(args, results [][]byte, out reply.Sink, work int64) {
 	results, ok := cutRevisions(results)
 	if !ok {
 		out.Error(ErrChanging)
@@ -163,7 +163,7 @@ func (r reader) merge(args, results [][]byte, out reply.Sink, work int64, reserv
 			out.Error(errMergeWork)
 		}
 	}()
-	r.Merge(args, results, out, mergeMeter{&m, reserve})
+	r.Merge(args, results, out, mergeMeter{&m, call.ReserveFor(out)})
 }
 
 // A mergeMeter limits the memory of a merge as well as its work.

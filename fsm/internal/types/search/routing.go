@@ -35,5 +35,5 @@ func Merge(m *machine.Machine, spec *command.Spec, args, results [][]byte, out r
 	}
 	memory := m.NewReservation()
 	defer memory.Release()
-	HooksOf(spec).Merge(args, results, out, work, memory.Raise)
+	HooksOf(spec).Merge(args, results, call.ReservingSink{Sink: out, Reserve: memory.Raise}, work)
 }

@@ -238,13 +238,14 @@ func mayRead(c *call.Context, key []byte) bool {
 }
 
 // merge is the command's call.IndexHooks.Merge.
-func (parse queryParser) merge(args, parts [][]byte, out reply.Sink, maxWork int64, reserve func(bytes, allocated int64) bool) {
+func (parse queryParser) merge(args, parts [][]byte, out reply.Sink, maxWork int64) {
 	q, problem := parse(args[1:], false)
 	if problem != "" { // the groups have accepted the arguments, so they are below level 13
 		q, _ = parse(args[1:], true)
 	}
 	var results []result
 	var size int64
+	reserve := call.ReserveFor(out)
 	for _, part := range parts {
 		const growth = 4 // the decoded samples, and those of their reduction
 		size += growth * int64(len(part))
