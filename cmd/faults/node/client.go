@@ -81,6 +81,8 @@ func (c *Client) Receive() (any, error) {
 		return text, nil
 	case '-':
 		return nil, ErrorReply(text)
+	case '_':
+		return nil, nil
 	}
 	size, err := strconv.ParseInt(text, 10, 64)
 	switch {
@@ -94,8 +96,10 @@ func (c *Client) Receive() (any, error) {
 		b := make([]byte, size+2)
 		_, err := io.ReadFull(c.in, b)
 		return string(b[:size]), err
-	case line[0] == '*':
+	case line[0] == '*', line[0] == '>':
 		return c.readArray(size)
+	case line[0] == '%':
+		return c.readArray(2 * size)
 	}
 	return nil, fmt.Errorf("a reply begins with %q", line)
 }

@@ -3,6 +3,7 @@ package machine
 import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
+	"github.com/redraftdb/redraft/fsm/internal/seeded"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
@@ -65,7 +66,7 @@ func (m *Machine) leave() {
 func (ctx *Context) ScriptTime() (micros int64, ok bool) {
 	st := ctx.State
 	switch {
-	case ctx.Writing && st.Level < call.LevelDefaults:
+	case ctx.Writing && (st.Level < call.LevelDefaults || seeded.Bug == seeded.SharedTime):
 		return ctx.Now * call.MicrosPerMilli, true
 	case ctx.Writing:
 		st.ScriptTime = st.NewTime()

@@ -23,3 +23,6 @@ const UnkeptReplies = "unkept-replies"
 
 // NoRollback is a bug in which a script or transaction keeps its writes although a limit has stopped it.
 const NoRollback = "no-rollback"
+
+// SharedTime is a bug in which all scripts of a millisecond get the same TIME.
+const SharedTime = "shared-time"

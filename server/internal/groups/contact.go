@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/seeded"
 )
 
 // minPatience is the shortest time for which a node waits for a group before it alerts its clients, even with a shorter request-timeout.
@@ -103,7 +104,7 @@ func (c *contact) check(matters, hasCaches bool, onLost func()) {
 // the clients may have cached stale reads since the last one.
 func (c *contact) protectCaches(began time.Time, isBehind bool) {
 	switch {
-	case !isBehind:
+	case !isBehind, seeded.Bug == seeded.StaleCaches:
 		c.behindSince = time.Time{}
 	case c.behindSince.IsZero():
 		c.behindSince = began

@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/remote"
+	"github.com/redraftdb/redraft/server/internal/seeded"
 	"github.com/redraftdb/redraft/server/push"
 )
 
@@ -82,7 +83,7 @@ func isFetched(m *clustermap.Map, g *clustermap.Group) bool {
 // skippedMessages disconnects the subscribers, because they may have missed messages of a group.
 func (s *Set) skippedMessages(number int) {
 	n := s.node.Hub.Len()
-	if n == 0 || !s.fetchesMessages() {
+	if n == 0 || !s.fetchesMessages() || seeded.Bug == seeded.SkipMessages {
 		return
 	}
 	s.node.Log.Warn("subscribers disconnected: this node may have missed messages of a group", "group", number, "subscriptions", n)
@@ -166,6 +167,15 @@ func (s *Set) startFetcher(mapped *clustermap.Group, cursor *remote.Cursor) (sto
 		s.node.Hub.PublishTo(s.audience(p, s.Hosted(number)), p, budget)
 	}
 	fetcher.Disconnect = func(reason error) { s.disconnectSubscribers(number, reason) }
+	if seeded.Bug == seeded.SkipMessages {
+		fetcher.Ask = func(ctx context.Context, id string, request []byte) ([]byte, error) {
+			answer, err := s.askForMessages(ctx, id, request)
+			if err != nil && ctx.Err() != context.Canceled {
+				cursor.Reset()
+			}
+			return answer, err
+		}
+	}
 	ctx, cancel := context.WithCancel(s.node.Ctx)
 	done := make(chan struct{})
 	s.node.Go(func() {

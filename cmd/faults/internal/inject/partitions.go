@@ -26,6 +26,13 @@ func Isolate(i *Injector) {
 	i.Fail(i.Network.Heal())
 }
 
+// CutOff cuts one node off from the others for d. Options.Stretch does not apply.
+func CutOff(i *Injector, d time.Duration) {
+	fault := i.loseEach(i.Minority()[0], network.Cut(), network.Cut())
+	time.Sleep(d)
+	fault.End()
+}
+
 // OneWay blocks the messages from some nodes, or the messages to them, or makes their connections half-open by closing only the dialer's
 // end.
 func OneWay(i *Injector) {

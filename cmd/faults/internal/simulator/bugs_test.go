@@ -46,7 +46,10 @@ var seededBugs = []struct {
 	{"ignored-predecessors", []string{"lag"}},
 	{"early-check", []string{"appends", "bank"}},
 	{"unkept-replies", []string{"appends", "bank"}},
-	{"assume-present", []string{"queue", "kill"}},
+	{"assume-present", []string{"kill"}},
+	{"shared-time", []string{"times"}},
+	{"skip-messages", []string{"kill", "crash-at", "step", "isolate"}},
+	{"stale-caches", []string{"cut-off"}},
 	{"unordered-pipelines", []string{"pipelines", "appends"}},
 	{"flush-by-group", []string{"flushes"}},
 	{"no-rollback", []string{"limits"}},
@@ -71,7 +74,7 @@ func TestFindBugs(t *testing.T) {
 		t.Run(bug.name, func(t *testing.T) {
 			b := newBatch(t, bug.name, *keepFlag)
 			runs := 0
-			for o := range b.Play(seedsByFaults(bug.faults)) {
+			for o := range b.Play(seedsByFaults(bug.name, bug.faults)) {
 				runs++
 				if len(o.Violations) > 0 {
 					t.Logf("%s: found in run %d, by %s", bug.name, runs, describe(o, bug.name))
@@ -86,12 +89,28 @@ func TestFindBugs(t *testing.T) {
 	}
 }
 
-// seedsByFaults returns the seeds from 1 to bugSeeds. The more of the given faults a seed has, the earlier it comes.
-func seedsByFaults(faults []string) (seeds []uint64) {
+// mayReveal reports whether a plan has the cluster and the workload without which a bug cannot show.
+func mayReveal(p *Plan, bug string) bool {
+	switch bug {
+	case "assume-present":
+		return p.hasWorkload("queue") && isNewest(p) && p.Nodes >= 3
+	case "skip-messages":
+		return p.hasWorkload("messages") && p.Sharded && p.Nodes >= 4
+	case "stale-caches":
+		return p.hasWorkload("caches")
+	}
+	return true
+}
+
+// seedsByFaults returns the seeds from 1 to bugSeeds that may reveal a bug. The more of the given faults a seed has, the earlier it comes.
+func seedsByFaults(bug string, faults []string) (seeds []uint64) {
 	counts := map[uint64]int{}
 	for seed := uint64(1); seed <= bugSeeds; seed++ {
-		seeds = append(seeds, seed)
 		plan := NewPlan(seed)
+		if !mayReveal(plan, bug) {
+			continue
+		}
+		seeds = append(seeds, seed)
 		for _, name := range slices.Concat(plan.Faults, plan.Workloads) {
 			if slices.Contains(faults, name) {
 				counts[seed]++

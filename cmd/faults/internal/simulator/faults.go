@@ -3,9 +3,11 @@ package simulator
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/internal/workload"
 	"github.com/redraftdb/redraft/fsm"
 )
 
@@ -47,6 +49,7 @@ func faults() []fault {
 
 		// The network.
 		{name: "isolate", weight: 3, inject: shared(inject.Isolate), minNodes: 2},
+		{name: "cut-off", weight: 8, inject: (*world).outlastListeners, minNodes: 3, needs: hasListeners, long: true},
 		{name: "one-way", weight: 2, inject: shared(inject.OneWay), minNodes: 2},
 		{name: "late", weight: 5, inject: shared(inject.AnswerLate), minNodes: 2},
 		{name: "late-transfer", weight: 4, inject: shared(inject.TransferLate), minNodes: 2},
@@ -186,6 +189,18 @@ func (w *world) awaitWhole() error {
 func terminateTogether(_ *world, i *inject.Injector) {
 	inject.TerminateTogether(i, func(n *testbed.Node) { machineOf(n).process.terminate() })
 }
+
+// outlastListeners cuts a node off for longer than it may keep its subscribers or caches waiting. All other faults are over before that.
+func (w *world) outlastListeners(i *inject.Injector) {
+	limit := workload.StaleLimit
+	if w.plan.hasWorkload("messages") {
+		limit = workload.MessageDelay
+	}
+	inject.CutOff(i, limit+5*time.Second)
+}
+
+// hasListeners reports whether the plan has clients that check that they are not left without news.
+func hasListeners(p *Plan) bool { return p.hasWorkload("messages") || p.hasWorkload("caches") }
 
 func (w *world) disturbClocks(i *inject.Injector) { w.wrongClocks.Disturb(i) }
 

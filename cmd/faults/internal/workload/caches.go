@@ -18,8 +18,8 @@ type Caches struct {
 	invalidations atomic.Int64
 }
 
-// staleLimit is how long a cached value may be stale: request-timeout, and the time that a node needs to notice that it has passed.
-const staleLimit = 20 * time.Second
+// StaleLimit is how long a cached value may be stale: request-timeout, and the time that a node needs to notice that it has passed.
+const StaleLimit = 20 * time.Second
 
 func cachedKey() string { return "cached{" + testbed.BusyTag(0) + "}" }
 
@@ -74,13 +74,17 @@ func (c *worker) track() (reader, listener *levelConn) {
 	reader, listener = c.connect(n), c.connect(n)
 	if reader != nil && listener != nil {
 		id, idErr := listener.Do("CLIENT", "ID")
-		_, subscribeErr := listener.Do("SUBSCRIBE", "__redis__:invalidate")
+		prepare := []string{"HELLO", "3"}
+		if c.rnd.IntN(3) == 0 { // a node that is cut off disconnects such a listener, whether or not it invalidates anything
+			prepare = []string{"SUBSCRIBE", "__redis__:invalidate"}
+		}
+		_, prepareErr := listener.Do(prepare...)
 		words := []string{"CLIENT", "TRACKING", "ON", "REDIRECT", fmt.Sprint(id)}
 		if c.rnd.IntN(3) == 0 {
 			words = append(words, "BCAST", "PREFIX", cachedKey())
 		}
 		_, trackErr := reader.Do(words...)
-		if errors.Join(idErr, subscribeErr, trackErr) == nil {
+		if errors.Join(idErr, prepareErr, trackErr) == nil {
 			return reader, listener
 		}
 	}
@@ -102,7 +106,7 @@ func (w *Caches) awaitInvalidation(c *worker, reader, listener *levelConn) (inva
 		switch {
 		case !isStale && !c.runs():
 			return false, nil
-		case !isStale || pinged-overwrite.returned <= staleLimit:
+		case !isStale || pinged-overwrite.returned <= StaleLimit:
 			continue
 		}
 		reader.SetDeadline(time.Now().Add(longTimeout))

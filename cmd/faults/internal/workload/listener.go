@@ -64,7 +64,7 @@ func (c *worker) makeUpdates(log *updateLog, pause time.Duration, words func(tok
 	c.close(&c.conn)
 }
 
-// keepPinging sends a PING with the current time on a subscribed connection at intervals. It returns a function that closes the
+// keepPinging sends a PING with the current time on a listening connection at intervals. It returns a function that closes the
 // connection, and waits for the goroutine.
 func (c *worker) keepPinging(conn *levelConn) (stop func()) {
 	done := make(chan struct{})
@@ -85,12 +85,15 @@ func (c *worker) keepPinging(conn *levelConn) (stop func()) {
 	}
 }
 
-// listen returns the next message of a subscribed connection. For the answer to keepPinging, it returns the time at which the PING was sent
-// instead. ok is false if the connection or the subscription has ended.
+// listen returns the next message of a connection that is subscribed, or uses RESP3. For the answer to keepPinging, it returns the time at
+// which the PING was sent instead. ok is false if the connection or the subscription has ended.
 func listen(conn *levelConn) (message any, pinged time.Duration, ok bool) {
 	conn.SetDeadline(time.Now().Add(pongTimeout))
 	push, err := conn.Receive()
 	parts, _ := push.([]any)
+	if text, isRESP3Pong := push.(string); isRESP3Pong {
+		parts = []any{"pong", text}
+	}
 	if err != nil || len(parts) < 2 {
 		return nil, 0, false
 	}
@@ -100,7 +103,7 @@ func listen(conn *levelConn) (message any, pinged time.Duration, ok bool) {
 		text, _ := last.(string)
 		ns, err := strconv.ParseInt(text, 10, 64)
 		return nil, max(time.Duration(ns), 1), err == nil
-	case "message", "pmessage", "smessage":
+	case "message", "pmessage", "smessage", "invalidate":
 		return last, 0, true
 	}
 	return nil, 0, false

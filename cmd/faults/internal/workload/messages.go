@@ -21,8 +21,8 @@ type Messages struct {
 	eventsVary bool // another workload changes notify-keyspace-events
 }
 
-// messageDelay is how long a message may take to reach a subscriber that stays connected. A node with a slow disk lags that far behind.
-const messageDelay = 40 * time.Second
+// MessageDelay is how long a message may take to reach a subscriber that stays connected. A node with a slow disk lags that far behind.
+const MessageDelay = 40 * time.Second
 
 const publishScript = `redis.call('PUBLISH', 'tokens', ARGV[1]) redis.call('SPUBLISH', KEYS[1], ARGV[1])
 redis.call('SADD', KEYS[2], 1) return redis.call('SPOP', KEYS[2])`
@@ -135,7 +135,7 @@ func (s *subscription) check(published []update, pinged time.Duration, stopped b
 		p := published[s.checked]
 		switch {
 		case p.called <= s.from || p.called > s.until || s.got[p.token]:
-		case pinged-p.returned > messageDelay:
+		case pinged-p.returned > MessageDelay:
 			return false, fmt.Errorf("a subscriber has stayed connected, and missed the message %s of the time %v", p.token, p.returned)
 		default:
 			return false, nil

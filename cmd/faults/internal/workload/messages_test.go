@@ -19,7 +19,7 @@ func TestSubscriptionCheck(t *testing.T) {
 		{"b a", 30, "true <nil>"},
 		{"a b", 16, "false <nil>"},
 		{"b", 30, "false <nil>"},
-		{"b late", 2 * messageDelay, "missed the message a"},
+		{"b late", 2 * MessageDelay, "missed the message a"},
 		{"a tokens{" + testbed.BusyTag(0) + "}a", 30, "twice"},
 	} {
 		s := subscription{from: 10, until: 20, got: map[string]bool{}}

@@ -14,7 +14,8 @@ import (
 // Queue passes unique elements through a list, with a blocking command. No element may be lost, duplicated, or given to two clients. Nor
 // may it be moved for a client whose node was dead when the element was pushed.
 type Queue struct {
-	logs [3]queueLog // the first client pushes, and the others wait for elements
+	// The first client pushes. The others wait for elements, and are so many that a node that is killed usually has one of them.
+	logs [6]queueLog
 }
 
 // Prepare implements Workload.
