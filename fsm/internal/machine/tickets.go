@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
@@ -9,8 +10,8 @@ import (
 type TicketKeeper interface {
 	// Refuses reports whether items with the ticket must be refused.
 	Refuses(t logitem.Ticket) bool
-	// Record returns the sink to use in place of out.
-	Record(t logitem.Ticket, out reply.Sink) Tap
+	// Record returns the sink to use in place of out. pops is set if the command removes the data that it returns.
+	Record(t logitem.Ticket, out reply.Sink, pops bool) Tap
 	// Keep is called with that sink after the item has run.
 	Keep(t logitem.Ticket, recorded Tap)
 	// KeepNotRun records that a blocked command has stopped waiting without having had an effect.
@@ -33,8 +34,14 @@ func (ctx *Context) applyTicketed(item *decodedItem, seed uint64, out reply.Sink
 		RefuseSlot(out)
 		return false
 	}
-	recorder := keeper.Record(t, out)
+	recorder := keeper.Record(t, out, pops(item.spec))
 	completed = ctx.applyDecoded(item, seed, recorder)
 	keeper.Keep(t, recorder)
 	return completed
+}
+
+// pops reports whether a command removes the data that it returns, so that the reply is the only copy.
+func pops(spec *command.Spec) bool {
+	const flags = command.Access | command.Delete
+	return spec.Is(command.Blocking) || (len(spec.Keys) > 0 && spec.Keys[0].Flags&flags == flags)
 }

@@ -38,7 +38,7 @@ type Recorder struct {
 	resp3    bool
 	encoded  []byte
 	tooLarge bool
-	anySize  bool // see ResetUnlimited
+	extra    int // by how many bytes the encoding may exceed MaxReply
 
 	// The state at BeginTentative.
 	kept        int
@@ -53,8 +53,11 @@ func (r *Recorder) Reset(out reply.Sink, resp3 bool) {
 // ResetUnlimited is like Reset, but MaxReply does not apply to the reply.
 func (r *Recorder) ResetUnlimited(out reply.Sink, resp3 bool) {
 	r.Reset(out, resp3)
-	r.anySize = true
+	r.SetLimit(math.MaxInt)
 }
+
+// SetLimit replaces MaxReply for the current reply.
+func (r *Recorder) SetLimit(bytes int) { r.extra = bytes - MaxReply }
 
 // Encoded returns the encoded reply, or nil if the encoding exceeds MaxReply. The result is valid until the next Reset.
 func (r *Recorder) Encoded() []byte {
@@ -79,7 +82,7 @@ func (r *Recorder) ErrorText() []byte {
 func (r *Recorder) IsNull() bool { return len(r.encoded) > 0 && r.encoded[0] == tagNull }
 
 func (r *Recorder) fits(size int) bool {
-	r.tooLarge = r.tooLarge || (len(r.encoded)+size > MaxReply && !r.anySize)
+	r.tooLarge = r.tooLarge || len(r.encoded)+size-MaxReply > r.extra
 	return !r.tooLarge
 }
 

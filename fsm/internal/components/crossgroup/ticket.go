@@ -23,7 +23,7 @@ func (c *CrossGroup) HasTicket(t logitem.Ticket) bool {
 // beginRecording must be called before the first command of a part runs.
 func (p *part) beginRecording(keeper *tickets.Tickets) {
 	if t := p.head.Ticket; t.IsSet() {
-		p.replies = keeper.Record(t, reply.Discard).(*tickets.Recorder)
+		p.replies = keeper.Record(t, reply.Discard, p.pops()).(*tickets.Recorder)
 		p.replies.Array(len(p.commands))
 	}
 }
@@ -42,7 +42,7 @@ func (p *part) keepOutcome(keeper *tickets.Tickets, outcome Outcome) {
 	switch t := p.head.Ticket; {
 	case !t.IsSet() || outcome == Aborted:
 	case outcome == Failed:
-		null := keeper.Record(t, reply.Discard)
+		null := keeper.Record(t, reply.Discard, false)
 		null.NullArray()
 		keeper.Keep(t, null)
 	case outcome == Ran && p.replies != nil && !p.replies.Refused:

@@ -9,11 +9,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A ledger keeps the replies of the last ledgerMillis ms, but not much more than ledgerBytes of them.
+// A ledger keeps the replies of the last ledgerMillis ms, but not much more than ledgerBytes of them. Replies of more than largeBytes have
+// another ledgerBytes, so that they cannot displace all others.
 const (
 	ledgerMillis = 15_000
 	ledgerBytes  = 16 << 20
 	pageBytes    = 32 << 10
+	largeBytes   = 1 << 20
 )
 
 // A ledger holds the latest replies, in the order of the log. It belongs to one node, and is not replicated state. It is searched linearly, because
@@ -21,6 +23,9 @@ const (
 type ledger struct {
 	pages []page
 	bytes int
+
+	large      []largeReply // in the order of the log. The pages have their records without the reply
+	largeTotal int
 
 	// The ledger may lack the replies of the entries up to these indexes.
 	skipped uint64      // because a snapshot has replaced them
@@ -40,10 +45,21 @@ type record struct {
 	reply         []byte // as once.Recorder encodes it; empty if it was not kept
 }
 
+// A largeReply is a record that is too large for the pages.
+type largeReply struct {
+	record
+	clock int64
+}
+
 // issuer returns the top byte of a ticket's number. Nodes start at random numbers, so it usually identifies the node.
 func issuer(number uint64) uint8 { return uint8(number >> 56) }
 
+// add adds a record. It copies the reply, unless that is larger than largeBytes.
 func (l *ledger) add(r record, now int64) {
+	if len(r.reply) > largeBytes {
+		l.addLarge(r, now)
+		r.reply = nil
+	}
 	size := len(r.reply) + 3*binary.MaxVarintLen64
 	if n := len(l.pages); n == 0 || len(l.pages[n-1].data)+size > cap(l.pages[n-1].data) {
 		data := make([]byte, 0, max(size, pageBytes))
@@ -61,7 +77,37 @@ func (l *ledger) add(r record, now int64) {
 	}
 }
 
+// addLarge keeps a large reply until the later ones take ledgerBytes. So even one that exceeds ledgerBytes is kept.
+func (l *ledger) addLarge(r record, now int64) {
+	l.large = append(l.large, largeReply{r, now})
+	l.largeTotal += cap(r.reply)
+	for l.largeTotal-cap(l.large[0].reply) >= ledgerBytes {
+		l.dropOldestLarge()
+	}
+}
+
+func (l *ledger) dropOldestLarge() {
+	l.largeTotal -= cap(l.large[0].reply)
+	l.large = slices.Delete(l.large, 0, 1)
+}
+
+// replyOf returns the reply of a record from the pages. It is empty if it was not kept.
+func (l *ledger) replyOf(r record) []byte {
+	for _, large := range l.large {
+		if large.number == r.number && large.index == r.index {
+			return large.reply
+		}
+	}
+	return r.reply
+}
+
+// size returns the memory of the replies in bytes.
+func (l *ledger) size() int64 { return int64(l.bytes + l.largeTotal) }
+
 func (l *ledger) expire(now int64) {
+	for len(l.large) > 0 && l.large[0].clock+ledgerMillis <= now {
+		l.dropOldestLarge()
+	}
 	for len(l.pages) > 0 && l.pages[0].lastClock+ledgerMillis <= now {
 		l.dropOldest()
 	}

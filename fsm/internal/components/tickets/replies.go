@@ -1,6 +1,8 @@
 package tickets
 
 import (
+	"math"
+
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/internal/seeded"
@@ -26,14 +28,18 @@ func (r *Recorder) RefuseSlot() {
 // maxSpareBytes is the length of the longest reply whose buffer is reused.
 const maxSpareBytes = 4 << 10
 
-// Record implements machine.TicketKeeper.
-func (ts *Tickets) Record(t logitem.Ticket, out reply.Sink) machine.Tap {
+// Record implements machine.TicketKeeper. The reply of a pop may have any size, because the data took as much memory before.
+func (ts *Tickets) Record(t logitem.Ticket, out reply.Sink, pops bool) machine.Tap {
 	r := ts.spare
 	ts.spare = nil
 	if r == nil {
 		r = new(Recorder)
 	}
 	r.Reset(out, t.RESP3)
+	r.SetLimit(ledgerBytes)
+	if pops {
+		r.SetLimit(math.MaxInt)
+	}
 	r.Refused = false
 	return r
 }
@@ -113,7 +119,7 @@ func (ts *Tickets) Outcomes(first logitem.Ticket, count int) []Outcome {
 			continue
 		}
 		found[i] = true
-		outcomes[i] = outcomeOf(r.reply)
+		outcomes[i] = outcomeOf(ts.ledger.replyOf(r))
 		if len(found) == count {
 			break
 		}

@@ -5,10 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/internal/components/tickets"
 	"github.com/redraftdb/redraft/fsm/internal/components/waiting"
 	"github.com/redraftdb/redraft/fsm/internal/componenttest"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
+	"github.com/redraftdb/redraft/fsm/internal/machinetest"
 	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -88,15 +90,35 @@ func TestSuite(t *testing.T) {
 		r.want(tickets.Unknown)
 		other.want(tickets.NotRun)
 
-		r = newRequest(t, l, 500)
-		l.Do("SETRANGE large 1100000 x")
-		r.Apply(r.item(0, "GETDEL large"))
-		r.want(tickets.Unknown)
-
 		// A ticket from the future voids nothing.
 		l.WantError(tickets.Void(logitem.Ticket{Number: 1, Since: 1 << 40}), "ERR syntax error")
 		r = newRequest(t, l, 600)
 		r.Apply(r.item(0, "INCR n"))
 		l.Want("GET n", `"9"`)
 	})
+}
+
+// TestLargeReplies: a pop's reply is kept whatever its size, and does not displace small replies. The memory stays bounded.
+func TestLargeReplies(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLog(t)
+	l.Apply(nil, fsm.SetLevel(fsm.NewestLevel))
+	first := logitem.Ticket{Number: 1, Since: l.Index}
+	next := first
+	run := func(line string, want ...tickets.OutcomeKind) {
+		t.Helper()
+		l.Apply(nil, logitem.Header{Ticket: next}.Append(nil, componenttest.Words(line)))
+		next.Number++
+		for i, o := range tickets.Of(l.Core()).Outcomes(first, len(want)) {
+			if o.Kind != want[i] {
+				t.Fatalf("after %s, command %d has the outcome %d, want %d", line, i, o.Kind, want[i])
+			}
+		}
+	}
+	const ran, unknown = tickets.Ran, tickets.Unknown
+	run("SETRANGE a 17000000 x", ran)
+	run("GETEX a", ran, unknown)
+	run("GETDEL a", ran, unknown, ran)
+	run("SETRANGE a 17000000 x", ran, unknown, ran, ran)
+	run("GETDEL a", ran, unknown, unknown, ran, ran)
 }

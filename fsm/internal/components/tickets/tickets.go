@@ -81,7 +81,7 @@ func (ts *Tickets) Hooks() machine.Hooks {
 		Tickets:    ts,
 		BeginEntry: func() { ts.ledger.expire(ts.machine.State().Clock) },
 		Replaced:   func() { ts.ledger.skipTo(ts.machine.State().Index) },
-		Stats:      func(s *machine.Stats) { s.Memory.Pending += int64(ts.ledger.bytes) }, // evicting keys would not free it
+		Stats:      func(s *machine.Stats) { s.Memory.Pending += ts.ledger.size() }, // evicting keys would not free it
 	}
 }
 
