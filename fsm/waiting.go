@@ -22,6 +22,11 @@ func Blocking(o logitem.Origin, db int, args [][]byte) []byte { return waiting.B
 // BlockingItem is like Blocking, but takes the command's item.
 func BlockingItem(o logitem.Origin, item []byte) []byte { return waiting.BlockingItem(o, item) }
 
+// BlockingItemFor is like BlockingItem, but the command gets nothing once the user has lost the right to run it. It needs LevelDefaults.
+func BlockingItemFor(user string, o logitem.Origin, item []byte) []byte {
+	return waiting.BlockingItemFor(user, o, item)
+}
+
 // Unblock returns the item that ends the wait of the command that o identifies. mode is UnblockTimeout, UnblockError or UnblockRefusal.
 func Unblock(o logitem.Origin, mode string) []byte { return waiting.Unblock(o, mode) }
 

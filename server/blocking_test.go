@@ -336,6 +336,24 @@ func TestBlockingIsRefused(t *testing.T) {
 	})
 }
 
+// TestXreadAtCutOffNode: a reader must not wait for ever at a node that gets no entries, unless it accepts stale reads.
+func TestXreadAtCutOffNode(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		leader := start(t)
+		n := leader.follower()
+		c, stale := n.dial(), n.dial()
+		stale.expect("raft consistency stale", "+OK")
+		c.send("xread block 0 streams s $")
+		stale.send("xread block 0 streams s $")
+		n.waitBlocked(2)
+		n.cluster.changeStatus(func(s *Status) { s.LeaderID = "" })
+		c.expectClosed()
+		leader.dial().expect("xadd s 1-1 a b", "1-1")
+		stale.expectReplies("[[s [[1-1 [a b]]]]]")
+	})
+}
+
 // TestBlockingXread: XREAD BLOCK must wait on the client's node without an entry in the log, and return as soon as this node has
 // applied a matching XADD.
 func TestBlockingXread(t *testing.T) {

@@ -102,6 +102,41 @@ func TestPublishToOneself(t *testing.T) {
 	})
 }
 
+// TestSubscribeInTransaction: a subscription must get the messages of the commands after it, and none if the transaction does not run.
+func TestSubscribeInTransaction(t *testing.T) {
+	t.Parallel()
+	onLeaderAndFollower(t, func(t testing.TB, leader, n *node) {
+		exec := func(c *client, want string, queue ...string) {
+			t.Helper()
+			c.expect("multi", "+OK")
+			for _, line := range queue {
+				c.expect(line, "+QUEUED")
+			}
+			c.expect("exec", want)
+		}
+		c, other := n.dial(), leader.dial()
+		c.do("hello 3")
+		c.do("subscribe old")
+		exec(c, "[>[subscribe a :2] >[psubscribe b* :3] :1 :1 :1]", "subscribe a", "psubscribe b*", "publish a 1", "publish old 2", "publish b 3")
+		c.expectReplies(">[message a 1]", ">[message old 2]", ">[pmessage b* b 3]")
+		other.expect("publish a 4", ":1")
+		c.expectReplies(">[message a 4]")
+
+		exec(c, "[>[subscribe a :3] :1]", "subscribe a", "publish a once")
+		c.expectReplies(">[message a once]")
+		exec(c, "[:0 >[subscribe late :4] :0]", "publish late 1", "subscribe late", "exists key")
+
+		c.expect("watch key", "+OK")
+		other.expect("set key 1", "+OK")
+		c.expect("multi", "+OK")
+		c.expect("subscribe never", "+QUEUED")
+		c.expect("publish never 1", "+QUEUED")
+		c.do("exec")
+		other.expect("publish never 2", ":0")
+		c.expect("ping", "+PONG")
+	})
+}
+
 // TestSubscribeOnFollower: subscribers of a follower must receive what is published on the leader. SUBSCRIBE must wait until the
 // follower has applied everything that was published before, but not forever.
 func TestSubscribeOnFollower(t *testing.T) {

@@ -50,6 +50,58 @@ func TestLostRightsEndCommands(t *testing.T) {
 	})
 }
 
+// TestLostRightsLoseNoElement: a blocked client's node learns of a push and a change of the users at the same time. An element that was pushed
+// before the change must reach the client. One that was pushed afterwards must stay.
+func TestLostRightsLoseNoElement(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		leader := start(t)
+		n := leader.follower()
+		admin := leader.dial()
+		for _, change := range []string{"acl setuser u -blpop", "acl deluser u"} {
+			for _, pushesFirst := range []bool{true, false} {
+				admin.expect("acl setuser u on nopass ~* +@all", "+OK")
+				user := n.dial()
+				user.expect("auth u x", "+OK")
+				user.send("blpop jobs 0")
+				n.waitBlocked(1)
+				n.lagBehind()
+				if pushesFirst {
+					admin.expect("rpush jobs one", ":1")
+					admin.do(change)
+				} else {
+					admin.do(change)
+					admin.expect("rpush jobs one", ":1")
+					admin.expect("lpop jobs", "one")
+				}
+				n.cluster.applier.release()
+				if pushesFirst {
+					user.expectReplies("[jobs one]")
+				} else {
+					user.expectClosed()
+				}
+			}
+		}
+	})
+}
+
+// TestKilledClientPopsNothing: an element that is pushed after CLIENT KILL has answered must stay in its list.
+func TestKilledClientPopsNothing(t *testing.T) {
+	t.Parallel()
+	onLeaderAndFollower(t, func(t testing.TB, _, n *node) {
+		admin := n.dial()
+		for range 10 {
+			worker := n.dial()
+			id := strings.TrimPrefix(worker.do("client id"), ":")
+			worker.send("blpop jobs 0")
+			n.waitBlocked(1)
+			admin.send("client kill id "+id, "rpush jobs one", "lpop jobs")
+			admin.expectReplies(":1", ":1", "one")
+			worker.expectClosed()
+		}
+	})
+}
+
 // TestStreamDoesNotPassToAnotherUser: a client must not keep a stream by logging in as a user that has no right to it.
 func TestStreamDoesNotPassToAnotherUser(t *testing.T) {
 	t.Parallel()

@@ -16,15 +16,17 @@ const (
 	flagNeedsKey = 1
 	flagAway     = 2
 	flagRetry    = 4
+	flagUser     = 8
 )
 
 // Append appends the command in the snapshot format, using the numbers and byte strings of package wire:
 //
 //	origin        as in items
 //	number        the deadline
-//	number        1 for NeedsKey, plus 2 if the client's process is away, plus 4 if Retry is not 0
+//	number        1 for NeedsKey, plus 2 if the client's process is away, plus 4 if Retry is not 0, plus 8 if there is a User
 //	number        Retry, only if it is not 0
 //	number        only if the process is away: process.since, in ms since the epoch; 0 if its timer has not started
+//	byte string   User, only if there is one
 //	number        the key count; then, for each key, its database (a number) and its name (a byte string)
 //	item          up to the end
 func (c *Command) Append(dst []byte) []byte {
@@ -40,12 +42,18 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.Retry != 0 {
 		flags |= flagRetry
 	}
+	if c.User != "" {
+		flags |= flagUser
+	}
 	dst = binary.AppendUvarint(dst, flags)
 	if c.Retry != 0 {
 		dst = binary.AppendUvarint(dst, uint64(c.Retry))
 	}
 	if flags&flagAway != 0 {
 		dst = binary.AppendUvarint(dst, uint64(c.process.since))
+	}
+	if c.User != "" {
+		dst = wire.AppendBytes(dst, c.User)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(c.Keys)))
 	for _, k := range c.Keys {
@@ -67,10 +75,14 @@ func Read(b []byte, databaseCount int) (*Command, error) {
 	if flags&flagAway != 0 {
 		c.process = &process{node: c.Origin.Node, incarnation: c.Origin.Incarnation, away: true, since: int64(r.Uvarint())}
 	}
+	if flags&flagUser != 0 {
+		c.User = string(r.Bytes())
+	}
 	keys := r.Uvarint()
-	unknownFlags := flags > flagNeedsKey|flagAway|flagRetry
+	unknownFlags := flags > flagNeedsKey|flagAway|flagRetry|flagUser
 	badRetry := flags&flagRetry != 0 && c.Retry <= 0
-	if unknownFlags || badRetry || keys > uint64(r.Len()) {
+	badUser := flags&flagUser != 0 && c.User == ""
+	if unknownFlags || badRetry || badUser || keys > uint64(r.Len()) {
 		return nil, ErrFormat
 	}
 	for range keys {

@@ -91,6 +91,7 @@ func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string, confirm func()) {
 	h.bytes.Add(subscriptionBytes + int64(len(name)))
 	s.bytes.Add(subscriptionBytes + int64(len(name)))
 	h.changed(kind, name, 1)
+	h.relieveStandIn(s, kind, name)
 }
 
 // changed adds delta to the number of subscriptions, and calls OnChange. delta is negative if subscriptions have ended.

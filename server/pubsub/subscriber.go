@@ -51,7 +51,8 @@ type Subscriber struct {
 	// Clustered is set if the client is in cluster mode. It must not change after the first subscription.
 	Clustered bool
 
-	client Client
+	client  Client
+	standIn *Subscriber // see standin.go; usually nil
 
 	mu     sync.Mutex // locked before the mutex of the Hub
 	topics [Kinds]map[string]*subscription

@@ -11,8 +11,8 @@ import (
 // Blocked describes what a session waits for. Other goroutines use it to find the command among the blocked commands in the replicated
 // state, and to end the wait.
 type Blocked struct {
-	Group   *Copy           // the group in whose replicated state the command waits; nil if Origin is nil
-	Origin  *logitem.Origin // the command's ID in that state; nil if the command waits only on this node
+	Group   *Copy           // the copy in which the command waits; may be nil if Origin is nil
+	Origin  *logitem.Origin // the command's ID in the replicated state; nil if the command waits only on this node
 	End     chan Ending     // has a capacity of 1; nil if other goroutines cannot end the wait
 	Timed   bool            // there is a timeout
 	Relayed bool            // the command was relayed to a member of its group and waits there; the session forwards the Ending
@@ -38,21 +38,30 @@ func (b *Blocked) Finish(why Ending) {
 	}
 }
 
-// blockedList holds the commands of this node's sessions that wait in the replicated state of one group.
+// blockedList holds the commands of this node's sessions that wait in one copy.
 type blockedList struct {
 	mu      sync.Mutex
 	waiting map[*Blocked]struct{}
 }
 
-// AddBlocked records that a session waits for a command in the replicated state of the group. b.Origin must not be nil. Until
-// RemoveBlocked, the copy ends the wait if the node leaves the group, or is without a leader for too long.
-func (g *Copy) AddBlocked(b *Blocked) {
-	g.waiters.blocked.mu.Lock()
-	defer g.waiters.blocked.mu.Unlock()
-	if g.waiters.blocked.waiting == nil {
-		g.waiters.blocked.waiting = map[*Blocked]struct{}{}
+// listFor returns the list to which a command belongs.
+func (w *waiterState) listFor(b *Blocked) *blockedList {
+	if b.Origin == nil {
+		return &w.readers
 	}
-	g.waiters.blocked.waiting[b] = struct{}{}
+	return &w.blocked
+}
+
+// AddBlocked records that a session waits in the copy. Until RemoveBlocked, the copy ends the wait if it is without a leader for too long. If
+// the command waits in the replicated state, it also does so when the node leaves the group.
+func (g *Copy) AddBlocked(b *Blocked) {
+	l := g.waiters.listFor(b)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.waiting == nil {
+		l.waiting = map[*Blocked]struct{}{}
+	}
+	l.waiting[b] = struct{}{}
 	if g.IsGone() && g.Ctx.Err() != nil { // RemoveGroup may already have ended the other waits
 		b.Finish(EndLost)
 	}
@@ -60,9 +69,10 @@ func (g *Copy) AddBlocked(b *Blocked) {
 
 // RemoveBlocked undoes AddBlocked.
 func (g *Copy) RemoveBlocked(b *Blocked) {
-	g.waiters.blocked.mu.Lock()
-	defer g.waiters.blocked.mu.Unlock()
-	delete(g.waiters.blocked.waiting, b)
+	l := g.waiters.listFor(b)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.waiting, b)
 }
 
 // all returns the commands in no particular order.

@@ -171,6 +171,7 @@ func (s *Set) startFetcher(mapped *clustermap.Group, cursor *remote.Cursor) (sto
 		fetcher.Ask = func(ctx context.Context, id string, request []byte) ([]byte, error) {
 			answer, err := s.askForMessages(ctx, id, request)
 			if err != nil && ctx.Err() != context.Canceled {
+				time.Sleep(2 * time.Second)
 				cursor.Reset()
 			}
 			return answer, err

@@ -22,6 +22,7 @@ type waiterState struct {
 	progress   progress
 	refreshing atomic.Bool // the gate's Refresh is running
 	blocked    blockedList
+	readers    blockedList // commands that wait only on this node, such as XREAD
 	abandoned  abandonedCommands
 	returning  atomic.Bool // announceReturn is proposing an item
 	leaderless int         // seconds since this node last knew a leader; only DropOrphanedWaiters uses it
@@ -171,6 +172,9 @@ func (g *Copy) DropOrphanedWaiters() {
 		g.waiters.leaderless = 0
 	} else if time.Duration(g.waiters.leaderless)*time.Second > g.node.Settings.RequestTimeout() {
 		g.endWaiting(EndLost)
+		for _, b := range g.waiters.readers.all() {
+			b.Finish(EndLost)
+		}
 	}
 	if !c.Leads(g.Number) || g.Machine.HasLevel(fsm.LevelFailover) {
 		return

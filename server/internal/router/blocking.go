@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
@@ -97,7 +98,7 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	w := &fsm.Waiter{Origin: c.node.Origin(c.ID, c.nextSerial()), Out: out, Wake: func() { c.Outbox.Fence(); close(done) }}
 	m.Await(w)
 	pop := logitem.Header{DB: call.DB, Ticket: call.ticket}.Append(nil, call.attemptArgs())
-	item := itemCall(call.Info, call.Args, fsm.BlockingItem(w.Origin, pop))
+	item := itemCall(call.Info, call.Args, c.blockingItem(m, w.Origin, pop))
 	item.traits |= call.traits & queues
 	proposal := c.do(rules{in: g}, item)
 	if proposal.Failure == "" {
@@ -124,6 +125,13 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	}
 }
 
+func (c *Client) blockingItem(m *fsm.Machine, o logitem.Origin, pop []byte) []byte {
+	if !m.HasLevel(fsm.LevelDefaults) {
+		return fsm.BlockingItem(o, pop)
+	}
+	return fsm.BlockingItemFor(c.Rights.User, o, pop)
+}
+
 // WantsToWait reports whether an XREAD command has the BLOCK option.
 func WantsToWait(args [][]byte) bool {
 	for _, a := range args[1:] {
@@ -137,7 +145,8 @@ func WantsToWait(args [][]byte) bool {
 	return false
 }
 
-// blockingRead is the Task of a read that may wait, such as XREAD BLOCK. It waits on this node only.
+// blockingRead is the Task of a read that may wait, such as XREAD BLOCK. It waits on this node only. If the node stays without a leader,
+// the others may be getting the entries, so the connection is closed unless the client accepts stale reads.
 func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	call.startTimeout()
 	if problem := c.awaitRead(g, c.ReadLevel(g.Leads())); problem != "" {
@@ -167,7 +176,11 @@ func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	if g.IsGone() { // the copy was dropped after the command started
 		m.RefuseTails()
 	}
-	why := c.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, call.timeLeft(), done, nil)
+	b := &groups.Blocked{End: make(chan groups.Ending, 1)}
+	if c.ReadLevel(g.Leads()).Kind != consistency.Stale {
+		b.Group = g
+	}
+	why := c.Wait(b, call.timeLeft(), done, nil)
 	answered := m.Unfollow(t)
 	switch {
 	case t.Call.Refused:
@@ -177,6 +190,8 @@ func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		c.AppendPushes()
 	case why == groups.EndError:
 		out.Error(errs.Unblocked)
+	case why == groups.EndLost:
+		c.conn.HangUp()
 	default:
 		out.NullArray()
 	}

@@ -16,7 +16,7 @@ const (
 	RepeatUncertain = "repeat-uncertain"
 	// AssumePresent: a leader lets an element go to the blocked clients of a node that has not answered its question.
 	AssumePresent = "assume-present"
-	// SkipMessages: when a member fails, a node that fetches a group's messages continues with the next new ones, and keeps its subscribers.
+	// SkipMessages: when a member fails, a node that fetches a group's messages skips those of the next seconds, and keeps its subscribers.
 	SkipMessages = "skip-messages"
 	// StaleCaches: a node that is cut off does not invalidate the caches of its clients.
 	StaleCaches = "stale-caches"

@@ -207,17 +207,20 @@ func clientKill(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	killed := 0
+	var others []*session
 	for _, other := range f.sessions() {
-		if other.life.killed.Load() || (other == s && s.life.closing) { // the filter may list an ID twice; count it once
+		if other.life.killed.Load() || other.life.ended.Load() || (other == s && s.life.closing) { // the filter may list an ID twice
 			continue
 		}
 		killed++
 		if other == s {
 			s.life.closing = true // after the reply has been sent
 		} else {
-			other.kill()
+			other.dismiss()
+			others = append(others, other)
 		}
 	}
+	s.awaitDismissed(others)
 	switch {
 	case len(args) > 3:
 		out.Int(int64(killed))

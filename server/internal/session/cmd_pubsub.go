@@ -25,19 +25,19 @@ func PubSubCommands() []*command.Spec {
 	channels := func(f command.ChannelFlags) command.ChannelSpec {
 		return command.ChannelSpec{Flags: f, First: 1, Last: -1}
 	}
-	startsMessages := Hooks{StartsMessages: true}
+	subscribes := func(kind pubsub.Kind) Hooks { return Hooks{StartsMessages: true, subscribes: &kind} }
 	return []*command.Spec{
 		{Name: "subscribe", Usage: "channel [channel ...]", Summary: "Subscribe to channels", Since: "2.0.0", Group: "pubsub",
 			Complexity: subscribeCost, Flags: connFlags, Channels: channels(command.ChannelSubscribe), Handler: subscribeTo(pubsub.Channel),
-			Hooks: startsMessages, Differs: waitsFirst},
+			Hooks: subscribes(pubsub.Channel), Differs: waitsFirst},
 		{Name: "psubscribe", Usage: "pattern [pattern ...]", Summary: "Subscribe to channels that match patterns", Since: "2.0.0",
 			Group: "pubsub", Complexity: "O(N) where N is the number of patterns to subscribe to.", Flags: connFlags,
-			Channels: channels(command.ChannelSubscribe | command.ChannelPattern), Handler: subscribeTo(pubsub.Pattern), Hooks: startsMessages,
-			Differs: waitsFirst},
+			Channels: channels(command.ChannelSubscribe | command.ChannelPattern), Handler: subscribeTo(pubsub.Pattern),
+			Hooks: subscribes(pubsub.Pattern), Differs: waitsFirst},
 		{Name: "ssubscribe", Usage: "shardchannel [shardchannel ...]", Summary: "Subscribe to shard channels", Since: "7.0.0",
 			Group:      "pubsub",
 			Complexity: subscribeCost, Flags: connFlags, Keys: command.AllKeys(command.NotKey), Channels: channels(command.ChannelSubscribe),
-			Handler: subscribeTo(pubsub.ShardChannel), Hooks: startsMessages, Differs: waitsFirst},
+			Handler: subscribeTo(pubsub.ShardChannel), Hooks: Hooks{StartsMessages: true}, Differs: waitsFirst},
 		{Name: "unsubscribe", Usage: "[channel [channel ...]]", Summary: "Unsubscribe from some channels, or from all", Since: "2.0.0",
 			Group:      "pubsub",
 			Complexity: unsubscribeCost, Flags: connFlags, Channels: channels(command.ChannelUnsubscribe),

@@ -22,6 +22,10 @@ type lifecycle struct {
 	killOnce sync.Once
 	answered atomic.Int64 // when the last batch was answered during shutdown, in ns since the server was created
 
+	// See dismiss.go.
+	popping   atomic.Bool // the batch has a blocking command that writes, and has not been answered yet
+	endedWait atomic.Pointer[groups.Blocked]
+
 	kept     atomic.Bool // the connection goes to the next server, and must not be closed
 	resumed  *KeptConn   // the state that the previous server left; nil after session.resume
 	resource Resource    // see Caller.SetResource; only the session uses it

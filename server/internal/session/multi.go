@@ -154,7 +154,10 @@ func (s *session) executeMulti(t *transaction, args [][]byte) {
 	}
 	t.token().attachTo(s, &data)
 	s.client.CountObstacles(&data)
+	reserved := s.reserve(t)
+	defer reserved.end()
 	call := s.client.Execute(data)
+	reserved.release(output.IsArray(call.Reply))
 	if output.IsArray(call.Reply) || call.Failure != "" {
 		s.recorder.logWholeDatabaseWrites(call)
 	}

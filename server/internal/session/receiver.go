@@ -10,13 +10,13 @@ func (r receiver) Write(b []byte) (int, error) {
 	n, err := r.s.conn.Write(b)
 	if err != nil {
 		// resp.Conn may have closed the connection because the client stopped reading. The event loop would not notice, so end the session here.
-		r.Disconnect()
+		r.s.killSoon()
 	}
 	return n, err
 }
 
 // Closed implements push.Client.
-func (r receiver) Closed() bool { return r.s.life.killed.Load() }
+func (r receiver) Closed() bool { return r.s.life.killed.Load() || r.s.life.ended.Load() }
 
 // Overflows implements push.Client.
 func (r receiver) Overflows(n int) bool { return r.s.repliesOverLimit(r.s.limit.waiting() + int64(n)) }
@@ -25,9 +25,15 @@ func (r receiver) Overflows(n int) bool { return r.s.repliesOverLimit(r.s.limit.
 func (r receiver) CutOff() { r.s.node.Go(r.s.cutOff) }
 
 // Push implements pubsub.Client.
-func (r receiver) Push(m *push.Message) {
+func (r receiver) Push(m *push.Message) { r.push(m, false) }
+
+// push passes a message on to the client. isReserved is set if it has come through a reservation.
+func (r receiver) push(m *push.Message, isReserved bool) {
 	if r.s.node.ClusterMap().IsSpread() {
 		r.s.host.groups.Delivered.Add(1)
+	}
+	if pending := r.s.subs.reservation.Load(); pending != nil && pending.hold(m, isReserved) {
+		return
 	}
 	r.s.outbox.Push(m)
 }
@@ -35,7 +41,7 @@ func (r receiver) Push(m *push.Message) {
 // Disconnect implements pubsub.Client.
 func (r receiver) Disconnect() {
 	if !r.s.life.killed.Load() {
-		r.s.killSoon()
+		r.s.dismiss()
 	}
 }
 

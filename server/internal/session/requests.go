@@ -89,6 +89,7 @@ func (s *session) hasRequest() bool {
 // answerBatch sends the replies of a batch, and prepares the session for the next one.
 func (s *session) answerBatch() {
 	s.flush()
+	s.endPop()
 	s.outbox.Release()
 	s.batch.argStorage.clear()
 	s.fitReplies()
@@ -110,6 +111,7 @@ func (r routed) Answered(calls []router.Call) {
 		s.hangUpIfUnavailable(call.Info, call.Failure)
 	}
 	s.recorder.countCalls(calls)
+	s.dropTimeout(&calls[0])
 	if s.replyMode.silent {
 		s.out.Truncate(s.out.Mark)
 	}

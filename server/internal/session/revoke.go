@@ -19,6 +19,9 @@ func (s *session) addGranted(e *commands.Info, args [][]byte, t token) {
 		s.addCommand(e, args, t)
 		return
 	}
+	if !s.beginPop(e) {
+		return
+	}
 	s.auth.grants.BeginWait(s.node.Place(s.db), e.Spec, args)
 	defer s.auth.grants.EndWait()
 	s.addCommand(e, args, t)
@@ -26,11 +29,15 @@ func (s *session) addGranted(e *commands.Info, args [][]byte, t token) {
 
 // reviewWait ends the session if its command, which has just blocked, is no longer allowed.
 func (s *session) reviewWait() {
+	if s.life.popping.Load() && s.life.ended.Load() { // dismiss may have come before the wait
+		s.endWait()
+		return
+	}
 	if s.node.Access() == s.client.Rights.Access {
 		return
 	}
 	if u := s.newestUser(); u != nil && s.auth.grants.ForbidsWait(u) {
-		s.revoke()
+		s.dismiss()
 	}
 }
 
@@ -98,7 +105,7 @@ func (h *Host) AccessChanged(earlier, current *fsm.Access) {
 			gone = losesStream || losesWait || losesChannel(s, u, was)
 		}
 		if gone && !p.configuredUser && !s.auth.changesUsers.Load() {
-			s.revoke()
+			s.dismiss()
 		}
 	}
 }
@@ -109,15 +116,9 @@ func (h *Host) EndDoubted() {
 	for _, s := range h.sessions.all() {
 		goesOn := s.isBlocked() || s.hasStream()
 		if goesOn && h.groups.Doubts(users.Named(s.status.shown.Load().user)) {
-			s.revoke()
+			s.dismiss()
 		}
 	}
-}
-
-// revoke ends a session without blocking. From now on, the client gets no reply and no message.
-func (s *session) revoke() {
-	s.life.ended.Store(true)
-	s.killSoon()
 }
 
 // reviewLimit limits the work of comparing subscriptions with changed rules while a log entry waits. It corresponds to about two seconds.

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -16,10 +17,11 @@ type subscriptions struct {
 	client *router.Client
 
 	subscriber     *pubsub.Subscriber
-	monitoring     bool   // MONITOR was called
-	changed        bool   // subscriptions have begun or ended; see awaitPeers
-	published      bool   // awaitPublished has waited in this batch
-	publishedAfter uint64 // index of the session's last write at that time
+	reservation    atomic.Pointer[reservation] // nil except during EXEC
+	monitoring     bool                        // MONITOR was called
+	changed        bool                        // subscriptions have begun or ended; see awaitPeers
+	published      bool                        // awaitPublished has waited in this batch
+	publishedAfter uint64                      // index of the session's last write at that time
 }
 
 const (

@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
@@ -54,6 +55,8 @@ type Hooks struct {
 	switchesTracking bool
 	// StartsMessages is set for commands after which the client gets messages without asking. Such commands wait until the node is ready.
 	StartsMessages bool
+	// subscribes is set for the commands that subscribe to their arguments, also in a transaction. It is the kind of the subscriptions.
+	subscribes *pubsub.Kind
 	// AbortsExec, if not empty, makes EXEC refuse a transaction that contains the command, with this error. Redis has no such rule.
 	AbortsExec string
 	// Refusal is called when a gate refuses the command. It gets the gate's error text, and returns the text that the client gets instead.

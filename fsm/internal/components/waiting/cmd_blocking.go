@@ -26,7 +26,7 @@ const errUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
 func blockingCommands() []*command.Spec {
 	const flags = command.Write | command.Internal
 	return []*command.Spec{
-		{Name: nameBlocking, Usage: "origin item", Group: "generic",
+		{Name: nameBlocking, Usage: "origin item [user]", Group: "generic",
 			Summary: "Apply a command that may wait", Flags: flags, Handler: machine.Handler(blockingCommand),
 			Hooks: machine.ItemHooks{Check: checkBlocking, Items: func(args [][]byte) [][]byte { return args[2:3] }}},
 		{Name: nameUnblock, Usage: "origin how", Group: "generic",
@@ -50,6 +50,12 @@ func Blocking(o logitem.Origin, db int, args [][]byte) []byte {
 // BlockingItem is like Blocking, but takes the command's item.
 func BlockingItem(o logitem.Origin, item []byte) []byte {
 	return logitem.Append(nil, 0, [][]byte{[]byte(nameBlocking), o.Append(nil), item})
+}
+
+// BlockingItemFor is like BlockingItem, but the command gets nothing once the user has lost the right to run it. It needs
+// call.LevelDefaults.
+func BlockingItemFor(user string, o logitem.Origin, item []byte) []byte {
+	return logitem.Append(nil, 0, [][]byte{[]byte(nameBlocking), o.Append(nil), item, []byte(user)})
 }
 
 // The arguments of Unblock: how the command is answered.
@@ -131,10 +137,15 @@ func checkMayWait(m *machine.Machine, numDatabases int, item []byte) error {
 
 func blockingCommand(ctx *machine.Context) {
 	origin, item := ReadBlocking(ctx.Args)
+	var user string
+	if len(ctx.Args) > 3 {
+		user = string(ctx.Args[3])
+	}
 	w := Of(ctx.Machine)
 	ctx.Machine.Entry().Author = &origin
 	ctx.ApplyInner(item, uint64(ctx.Random), w.waiters.sink(origin), &origin)
 	if c := ctx.State.Blocked.Of(origin); c != nil {
+		c.User = user
 		w.waiters.began(c, ctx.Now)
 	} else {
 		w.waiters.answered(origin)

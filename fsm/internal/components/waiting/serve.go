@@ -3,6 +3,7 @@ package waiting
 import (
 	"slices"
 
+	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -66,12 +67,29 @@ func (w *Waiting) serveKey(key blocked.Key) {
 		}
 		switch {
 		case !found && !c.NeedsKey:
+		case w.isForbidden(c):
+			w.drop(c)
 		case w.usesOtherHeldKey(c, key):
 			w.end(c, machine.RefuseSlot)
 		default:
 			w.serve(c, key)
 		}
 	}
+}
+
+// isForbidden reports whether the user of a blocked command has lost the right to run it. The client's node ends the wait when it learns of
+// that, but a push may come first.
+func (w *Waiting) isForbidden(c *blocked.Command) bool {
+	if c.User == "" {
+		return false
+	}
+	st := w.machine.State()
+	u := st.Users.Named(c.User)
+	if u == nil || u.Unrestricted() {
+		return u == nil
+	}
+	spec, args, h, err := w.machine.ReadItem(c.Item, nil)
+	return err == nil && u.CheckAt(acl.Place{DB: h.DB, Databases: st.Settings.Databases}, spec, args).Reason != acl.Allowed
 }
 
 // usesOtherHeldKey reports whether a pending transaction holds one of a blocked command's keys, apart from the ready one. The command must

@@ -113,6 +113,64 @@ func testRelayedPopsWhileMemberHangs(t *harness.T) {
 	waiter.expect("[#queue job]")
 }
 
+// TestDisconnectedPops: a relayed pop, or one across groups, takes nothing that is pushed after its client was killed or has lost its rights.
+func TestDisconnectedPops(t *testing.T) { harness.AlwaysSimulated(t, testDisconnectedPops) }
+
+func testDisconnectedPops(t *harness.T) {
+	p := newPlace(t, t.StartSpread(4), "disconnected")
+	admin := p.connect(p.node)
+	for _, pop := range []string{"BLPOP #queue 0", "BLPOP @none #queue 0"} {
+		for _, end := range [][2]string{{"CLIENT KILL USER worker", "1"}, {"ACL SETUSER worker -blpop", "OK"}} {
+			p.node.Must("ACL", "SETUSER", "worker", "on", "nopass", "~*", "+@all")
+			worker := p.connect(p.node)
+			worker.run("AUTH worker any", "OK")
+			worker.send(pop)
+			pause()
+			admin.run(end[0], end[1], "RPUSH #queue job", "1")
+			worker.expect("closed")
+			admin.run("LPOP #queue", "job")
+		}
+	}
+}
+
+// TestRelayedPopOfLargeElement: the member dies before the client's node has a reply of more than 1 MiB. The client must still get it.
+func TestRelayedPopOfLargeElement(t *testing.T) {
+	harness.AlwaysSimulated(t, testRelayedPopOfLargeElement)
+}
+
+func testRelayedPopOfLargeElement(t *harness.T) {
+	p := newPlace(t, t.StartSpread(4), "large")
+	job := strings.Repeat("x", 600<<10)
+	worker := p.connect(p.node)
+	worker.run("RPUSH #queue "+job+" "+job, "2")
+	resume := p.node.Stall()
+	worker.send("LPOP #queue 2")
+	pause()
+	p.far.Kill()
+	resume()
+	worker.expect("[" + job + " " + job + "]")
+}
+
+// TestScriptWithTooManyMessages: one script publishes more than a node holds back. It must succeed, and the subscribers that it has left out
+// must be disconnected, whether or not their node has a copy of the group.
+func TestScriptWithTooManyMessages(t *testing.T) {
+	harness.AlwaysSimulated(t, testScriptWithTooManyMessages)
+}
+
+func testScriptWithTooManyMessages(t *harness.T) {
+	const script = "redis.call('PUBLISH', 'wanted', 1) local m = string.rep('x', 2^20) " +
+		"for i = 1, 64 do redis.call('PUBLISH', 'unwanted', m) end return redis.call('INCR', KEYS[1])"
+	p := newPlace(t, t.StartSpread(4), "flood")
+	subscribers := []connection{p.connect(p.far), p.connect(p.node)}
+	for _, s := range subscribers {
+		s.run("SUBSCRIBE wanted", "[subscribe wanted 1]")
+	}
+	p.connect(p.far).run("EVAL "+strings.ReplaceAll(script, " ", "_")+" 1 #n", "1")
+	for _, s := range subscribers {
+		s.expect("closed")
+	}
+}
+
 // TestDeliveryToHungLeader: transactions with a group work again as soon as it has a new leader, even if a delivery is still waiting for the
 // old one.
 func TestDeliveryToHungLeader(t *testing.T) { harness.AlwaysSimulated(t, testDeliveryToHungLeader) }
