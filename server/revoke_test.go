@@ -153,7 +153,9 @@ func TestCutOffNode(t *testing.T) {
 		configured.expect("get k", "v")
 		user.expect("get k", "-"+errs.NoLeader)
 		user.expect("monitor", "-"+errs.NoLeader)
-		user.expect("config get appendonly", "[appendonly yes]")
+		user.expect("config get appendonly", "-"+errs.NoLeader)
+		user.expect("ping", "+PONG")
+		configured.expect("config get appendonly", "[appendonly yes]")
 
 		f.cluster.failReads(nil)
 		user.expect("get k", "v")
