@@ -89,8 +89,8 @@ const (
 	//     rehearsed. In the other parts, cheap commands run without limits.
 	//   - Functions fail if they keep state in their library's variables, and scripts if they only set up cjson (lua.Limits.Stateless).
 	//   - Leaders report the numbers of subscribers, and PUBLISH answers with them in scripts and with a token (messages.Census).
-	//   - The ticket of a blocking command names the client's node. A new term cancels the blocking pops that wait for their turn among
-	//     transactions across groups.
+	//   - The ticket of a blocking command names the client's node, and its item names the user, who must still have the right to it when it is
+	//     served. A new term cancels the blocking pops that wait for their turn among transactions across groups.
 	//   - When any group refuses an item, it also refuses the rest of the proposal. Parts of transactions may carry the commands of a pipeline,
 	//     or commands on all keys, and large loans take turns (package crossgroup).
 	//   - Leaders no longer propose redraft-pass-on: nodes fetch the messages of data groups from their members.
