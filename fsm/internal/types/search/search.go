@@ -50,7 +50,10 @@ func indexesFor(ctx *call.Context) *catalog.Catalog { return indexesOf(machine.C
 func isPartial(ctx *call.Context) bool { return machine.ContextOf(ctx).Partial }
 
 // isNested reports whether the command is part of a client's transaction or script.
-func isNested(ctx *call.Context) bool { return ctx.Scripted || (ctx.Access.Nested && !isPartial(ctx)) }
+func isNested(ctx *call.Context) bool {
+	isShare := isPartial(ctx) && ctx.State.Level >= call.LevelDefaults
+	return ctx.Scripted || (ctx.Access.Nested && !isShare)
+}
 
 // lookup returns the index that has the given name or alias. It replies with an error and returns nil if the index does not exist (the
 // error is then errNotFound), if the database is not 0, or if the user may not read the index's keys.

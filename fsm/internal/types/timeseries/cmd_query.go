@@ -147,7 +147,7 @@ func (parse queryParser) handle(ctx *call.Context) {
 	switch {
 	case problem != "":
 		refuse(ctx, problem)
-	case machine.ContextOf(ctx).Partial && !ctx.Scripted:
+	case machine.ContextOf(ctx).Partial && !ctx.Scripted && !(ctx.Access.Nested && isLegacy(ctx)):
 		ctx.Out.Bulk(encodeResults(results))
 	default:
 		q.write(ctx.Out, q.reduce(results, ctx))
