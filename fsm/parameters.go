@@ -37,6 +37,8 @@ const (
 	ParamAccessExpired = settings.AccessExpired    // set by DEBUG SET-ALLOW-ACCESS-EXPIRED
 	ParamAllowScripts  = scripts.ParamAllowScripts // set by DEBUG SET-DISABLE-DENY-SCRIPTS
 	ParamListPacked    = settings.ListPacked       // set by DEBUG QUICKLIST-PACKED-THRESHOLD
+
+	ParamWritesPausedUntil = settings.WritesPausedUntil // set by CLIENT PAUSE
 )
 
 // Parameters declares the replicated parameters: those that affect what commands do. Their values are part of the replicated state.
@@ -77,6 +79,9 @@ func (m *Machine) Renames() *command.Renames { return m.core().Settings().Rename
 func (m *Machine) MinReplicas() (followers int, seconds int64) {
 	return m.core().Settings().RequiredReplicas()
 }
+
+// WritesPausedUntil returns the log time at which the last CLIENT PAUSE ends, in ms since the epoch, or 0. The machine only stores it.
+func (m *Machine) WritesPausedUntil() int64 { return m.core().Settings().WritesPausedUntil }
 
 // A Dialect lists the replies that depend on the parameter redis-version.
 type Dialect = dialect.Dialect

@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/info"
 	"github.com/redraftdb/redraft/server/internal/leaders"
 	"github.com/redraftdb/redraft/server/internal/remote"
+	"github.com/redraftdb/redraft/server/internal/session"
 	"github.com/redraftdb/redraft/server/internal/survey"
 )
 
@@ -76,6 +77,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return []byte(s.health.CertificateProblem()), nil
 		case health.AskIntent:
 			return s.departure.Answer(), nil
+		case session.AskKill:
+			return s.sessions.AnswerKill(ctx, rest)
 		case survey.AskReport:
 			return s.survey.Answer(ctx)
 		case survey.AskUndo:

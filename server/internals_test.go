@@ -94,8 +94,8 @@ func manualTick(s *Server) func() (busy bool) {
 	return func() bool { return s.doPeriodicWork(time.Now(), &state) }
 }
 
-// unpauseDirectly is CLIENT UNPAUSE without the event loop, so it can overtake the end of a connection.
-func unpauseDirectly(s *Server) { s.sessions.Unpause() }
+// pauseDirectly suspends all clients. unpause bypasses the event loop and the log, so it can overtake the end of a connection.
+func pauseDirectly(s *Server) (unpause func()) { return s.sessions.Sleep(time.Minute) }
 
 // commandTables returns the table of commands, and the table of those that only cluster mode has. The second may be nil.
 func commandTables(s *Server) (listed, unlisted *command.Table) {

@@ -380,12 +380,12 @@ func TestPausedWriteIsDropped(t *testing.T) {
 	n := start(t)
 	admin := n.dial()
 	for range 50 {
-		admin.expect("CLIENT PAUSE 60000 WRITE", "+OK")
+		unpause := pauseDirectly(n.srv)
 		c := n.dial()
 		c.send("INCR a")
 		n.waitBlocked(1)
 		c.closeWrite()
-		unpauseDirectly(n.srv)
+		unpause()
 		c.expectClosed()
 	}
 	admin.expect("EXISTS a", ":0")

@@ -159,7 +159,7 @@ func New(o Options) (*Server, error) {
 		s.groups.MapApplied(m)
 		s.survey.MapApplied(m)
 	})
-	s.node.Machine.OnShared(s.groups.WakeController)
+	s.node.Machine.OnShared(s.groups.SharedApplied)
 	s.groups.AddGroup(s.groups.Root)
 	s.node.Go(s.tick)
 	s.node.Go(func() { s.migrator.Run(s.node.Ctx) })

@@ -103,6 +103,7 @@ const (
 	//   - The change feed repeats a large value whose deadline was extended or removed (package capture).
 	//   - A SORTBY without a limit keeps all rows for a later GROUPBY or a cursor.
 	//   - An unsupported regular expression in a JSON document is an error. JSON.GET reports a reply that is too long before it rejects FORMAT.
+	//   - The parameter writes-paused-until exists, which CLIENT PAUSE sets.
 	LevelDefaults = 13
 )
 

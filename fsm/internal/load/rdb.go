@@ -195,7 +195,8 @@ func (l *Loader) readParameter(name, value string) error {
 	}
 	l.summary.Own = true
 	fixed := name != settings.RequirePass && slices.Contains(l.options.Fixed, name)
-	if fixed || st.Settings.CountsAsUnset(l.level, name, value) {
+	isPause := name == settings.WritesPausedUntil // the old cluster may have been paused in order to move to this one
+	if fixed || isPause || st.Settings.CountsAsUnset(l.level, name, value) {
 		return nil
 	}
 	defer l.scratch.Publish() // Run reads the published parameters

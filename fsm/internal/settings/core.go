@@ -28,6 +28,8 @@ const (
 	ActiveExpire  = "active-expire"  // set by DEBUG SET-ACTIVE-EXPIRE
 	AccessExpired = "access-expired" // set by DEBUG SET-ALLOW-ACCESS-EXPIRED
 
+	WritesPausedUntil = "writes-paused-until" // set by CLIENT PAUSE
+
 	importMode     = "import-mode"
 	nestedExpire   = "lazyexpire-nested-arbitrary-keys"
 	samples        = "maxmemory-samples"
@@ -86,6 +88,8 @@ func Core() []*parameter.Spec {
 			Help: "whether expired keys are deleted in the background; with 0, they are deleted only when a command accesses them"},
 		{Name: AccessExpired, Kind: parameter.Int, Default: "0", Max: 1, Flags: parameter.Internal, Level: call.LevelRedis8,
 			Help: "whether commands find expired keys and fields that have not been deleted yet"},
+		{Name: WritesPausedUntil, Kind: parameter.Int, Default: "0", Max: math.MaxInt64, Flags: parameter.Internal, Level: call.LevelDefaults,
+			Help: "log time until which the nodes hold back the writes of clients, in ms since the epoch"},
 	}, encodingParameters()...)
 }
 
@@ -96,6 +100,7 @@ func (v *Values) deriveCore() {
 	v.CommandWork = v.Int(CommandWork)
 	v.LuaSteps = v.Int(LuaSteps)
 	v.LuaMemory = v.Int(LuaMemory)
+	v.WritesPausedUntil = v.Int(WritesPausedUntil)
 
 	data := &v.Data
 	data.ProtoMaxBulk = v.Int(ProtoMaxBulk)

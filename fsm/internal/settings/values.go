@@ -31,6 +31,8 @@ type Values struct {
 	LuaSteps    int64
 	LuaMemory   int64 // bytes
 
+	WritesPausedUntil int64 // ms since the epoch
+
 	table   *Table
 	texts   []string // in the order of the table
 	numbers []int64  // the results of inForce, parsed as numbers; 0 for a value that is not a number

@@ -89,7 +89,7 @@ func (cf *Config) configSet(caller session.Caller, args [][]byte, out reply.Sink
 	if err := cf.Node.Config.Apply(changes); err != nil {
 		problem = "ERR " + err.Error()
 	} else if settings := replicatedSettings(changes); len(settings) > 0 {
-		problem = setReplicated(caller, settings...)
+		problem = caller.SetReplicated(settings...)
 		if err := cf.Node.Config.CheckLevel(changes); err != nil && strings.HasPrefix(problem, "ERR CONFIG SET failed") {
 			problem = "ERR " + err.Error()
 		}
@@ -115,18 +115,6 @@ func replicatedSettings(changes []config.Change) []fsm.Setting {
 		}
 	}
 	return settings
-}
-
-// setReplicated sets replicated parameters with a single log entry. It returns the error for the client, or "".
-func setReplicated(caller session.Caller, settings ...fsm.Setting) string {
-	answer, problem := caller.ProposeItem(fsm.SetParameters(settings...))
-	if problem == "" && len(answer) > 3 && answer[0] == '-' {
-		problem = string(answer[1 : len(answer)-2])
-	}
-	if problem == "" {
-		_ = caller.AwaitOwnWrites() // so that this node's other clients see the change; it is committed even if this fails
-	}
-	return problem
 }
 
 func (cf *Config) configRewrite(caller session.Caller, _ [][]byte, out reply.Sink) {

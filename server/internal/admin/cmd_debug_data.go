@@ -178,7 +178,7 @@ func debugSwitch(caller session.Caller, name string, word []byte, out reply.Sink
 	if err != nil || n == 0 { // like C's atoi, an invalid number is 0
 		value = "0"
 	}
-	if problem := setReplicated(caller, fsm.Setting{Name: name, Value: value}); problem != "" {
+	if problem := caller.SetReplicated(fsm.Setting{Name: name, Value: value}); problem != "" {
 		out.Error(problem)
 		return
 	}
@@ -190,7 +190,7 @@ func debugListPacked(caller session.Caller, args [][]byte, out reply.Sink) {
 	if n == 0 {
 		n = 1 << 30
 	}
-	if !ok || setReplicated(caller, fsm.Setting{Name: fsm.ParamListPacked, Value: strconv.FormatInt(n, 10)}) != "" {
+	if !ok || caller.SetReplicated(fsm.Setting{Name: fsm.ParamListPacked, Value: strconv.FormatInt(n, 10)}) != "" {
 		out.Error("ERR argument must be a memory value bigger than 1 and smaller than 4gb")
 		return
 	}

@@ -55,7 +55,7 @@ func (rp *Replication) adoptFormats(caller session.Caller, formats []fsm.Setting
 	if len(formats) == 0 {
 		return true
 	}
-	adopted := rp.keepTrying(caller, func() string { return setReplicated(caller, formats...) })
+	adopted := rp.keepTrying(caller, func() string { return caller.SetReplicated(formats...) })
 	if adopted {
 		rp.Node.Log.Info("migration: the cluster now writes the formats of the source, which becomes its replica",
 			formats[0].Name, formats[0].Value, formats[1].Name, formats[1].Value)

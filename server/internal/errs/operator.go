@@ -10,6 +10,7 @@ const (
 	FilterPositive = "ERR %s should be greater than 0"
 	FilterDB       = "ERR %s number should be between 0 and %d"
 	NoImportMode   = "ERR Server is not in import mode"
+	NotKilledAt    = "ERR the clients of the user at %s may still be connected, because that node does not answer; all others were killed"
 )
 
 // FilterLetters returns the error for unknown letters after FLAGS, CAPA or their negations. The option is in lower case.

@@ -82,8 +82,8 @@ func (p *Proposal) Admit(ctx context.Context, g *Copy) {
 	p.encoded = p.Frame.Append(p.encoded[:0])
 }
 
-// admitHere checks that the sender of the items knew the current users, that the group has enough replicas, memory and disk space for the
-// items, and that the items are within max-item-bytes.
+// admitHere checks that the sender of the items knew the current users, that writes are not paused, that the group has enough replicas,
+// memory and disk space for the items, and that the items are within max-item-bytes.
 func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 	p.Frame.Group = g.Number
 	p.forwarded = false
@@ -98,6 +98,8 @@ func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 		p.rejection = &forward.Answer{Outcome: forward.NotApplied}
 	case usersChangedAt > p.Frame.ACLIndex:
 		p.rejection = &forward.Answer{Outcome: forward.StaleACL, Index: usersChangedAt}
+	case g.isPaused(&p.Frame):
+		p.rejection = &forward.Answer{Outcome: forward.RefusedFull}
 	case noWriteLeft && p.leftOut.First() == errs.DisksFull:
 		p.rejection = &forward.Answer{Outcome: forward.RefusedDisks}
 	case noWriteLeft:

@@ -41,6 +41,7 @@ type Set struct {
 	moment        atomic.Uint64                         // see Moment
 	sharedVersion atomic.Uint64                         // the last version that Share proposed to all data groups, successfully or not
 	tally         tally
+	pause         writePause
 
 	ownEvents atomic.Pointer[string] // this node's value of notify-keyspace-events
 	// Delivered counts the messages that subscribers have received while the cluster is sharded; see AwaitMessages.

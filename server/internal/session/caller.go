@@ -1,8 +1,10 @@
 package session
 
 import (
+	"cmp"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/internal/commands"
@@ -128,6 +130,16 @@ func (c Caller) ProposeItem(item []byte) (reply []byte, problem string) {
 		return nil, string(result.Failure)
 	}
 	return result.Reply, ""
+}
+
+// SetReplicated changes replicated parameters, and waits until this node has applied the change.
+func (c Caller) SetReplicated(settings ...fsm.Setting) string {
+	answer, problem := c.ProposeItem(fsm.SetParameters(settings...))
+	problem = cmp.Or(problem, output.ErrorText(answer))
+	if problem == "" {
+		_ = c.AwaitOwnWrites() // so that this node's other clients see the change; it is committed even if this fails
+	}
+	return problem
 }
 
 // ChangeUsers proposes an item that changes users. If the session's own user no longer exists afterwards, the session ends

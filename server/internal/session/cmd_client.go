@@ -8,7 +8,6 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
 )
@@ -35,7 +34,7 @@ func ClientCommands() []*command.Spec {
 				Flags: connFlags, Tips: []string{"nondeterministic_output"}, Handler: handler(clientInfo)},
 			{Name: "kill", Usage: killUsage(),
 				Summary: "Close the connections that match the filters", Since: "2.4.0", Complexity: perClient, Flags: adminFlags,
-				Handler: handler(clientKill)},
+				Handler: handler(clientKill), Differs: "With USER it acts on all nodes, and otherwise only on this node."},
 			{Name: "list", Usage: strings.Join(filterUsage("NORMAL | MASTER | REPLICA | PUBSUB"), " "),
 				Summary: "List the client connections", Since: "2.4.0", Complexity: perClient, Flags: adminFlags,
 				Tips: []string{"nondeterministic_output"}, Handler: handler(clientList)},
@@ -46,9 +45,10 @@ func ClientCommands() []*command.Spec {
 				Complexity: "O(1)", Flags: connFlags, Handler: handler(clientNoTouch),
 				Differs: "Writes always update access times."},
 			{Name: "pause", Usage: "timeout:integer mode=[WRITE | ALL]",
-				Summary: "Suspend the commands of this node's clients for some time", Since: "2.9.50",
+				Summary: "Suspend the commands of clients for some time", Since: "2.9.50",
 				Complexity: "O(1)", Flags: adminFlags, Handler: handler(clientPause),
-				Differs: "Affects only this node's clients. Keys still expire during the pause."},
+				Differs: "Writes are suspended on all nodes, even across a failover. ALL suspends other commands only on this node. " +
+					"Keys still expire during the pause."},
 			{Name: "reply", Usage: "<ON | OFF | SKIP>", Summary: "Choose whether commands get a reply", Since: "3.2.0",
 				Complexity: "O(1)", Flags: connFlags, Handler: handler(clientReply)},
 			{Name: "setinfo", Usage: "<LIB-NAME libname | LIB-VER libver>", Summary: "Set the name or the version of the client library",
@@ -176,7 +176,7 @@ func clientInfo(s *session, args [][]byte, out reply.Sink) {
 }
 
 func clientList(s *session, args [][]byte, out reply.Sink) {
-	f := newClientFilter(s, false)
+	f := newClientFilter(s.host, s, false)
 	if problem := f.parse(args[2:]); problem != "" {
 		out.Error(problem)
 		return
@@ -206,24 +206,17 @@ func clientKill(s *session, args [][]byte, out reply.Sink) {
 		out.Error(problem)
 		return
 	}
-	killed := 0
-	var others []*session
-	for _, other := range f.sessions() {
-		if other.life.killed.Load() || other.life.ended.Load() || (other == s && s.life.closing) { // the filter may list an ID twice
-			continue
-		}
-		killed++
-		if other == s {
-			s.life.closing = true // after the reply has been sent
-		} else {
-			other.dismiss()
-			others = append(others, other)
-		}
+	killed := f.kill()
+	if f.conditions["user"] != nil && s.node.Ready.Load() && s.node.Machine.HasLevel(fsm.LevelDefaults) {
+		var elsewhere int64
+		elsewhere, problem = s.killElsewhere(args[2:])
+		killed += elsewhere
 	}
-	s.awaitDismissed(others)
 	switch {
+	case problem != "":
+		out.Error(problem)
 	case len(args) > 3:
-		out.Int(int64(killed))
+		out.Int(killed)
 	case killed == 0:
 		out.Error("ERR No such client")
 	default:
@@ -274,32 +267,4 @@ func (s *session) proposeUnblock(g *groups.Copy, item []byte) {
 		}
 	}
 	s.out.Int(0)
-}
-
-func clientPause(s *session, args [][]byte, out reply.Sink) {
-	kind := pauseAll
-	switch {
-	case len(args) > 4:
-		out.Error("ERR unknown subcommand or wrong number of arguments for '" + string(args[1]) + "'. Try CLIENT HELP.")
-		return
-	case len(args) == 4 && strings.EqualFold(string(args[3]), "write"):
-		kind = pauseWrites
-	case len(args) == 4 && !strings.EqualFold(string(args[3]), "all"):
-		out.Error("ERR CLIENT PAUSE mode must be WRITE or ALL")
-		return
-	}
-	ms, problem := parseTimeout(args[2])
-	if problem != "" {
-		out.Error(problem)
-		return
-	}
-	if ms > 0 {
-		s.host.paused.begin(kind, time.Now().Add(core.Milliseconds(ms)))
-	}
-	out.Status("OK")
-}
-
-func clientUnpause(s *session, _ [][]byte, out reply.Sink) {
-	s.host.Unpause()
-	out.Status("OK")
 }

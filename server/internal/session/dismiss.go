@@ -72,13 +72,15 @@ func (s *session) endPop() {
 // dismissTimeout is how long CLIENT KILL waits for blocking pops to end.
 const dismissTimeout = time.Second
 
-// awaitDismissed disconnects sessions that were dismissed. It waits for their blocking pops, so that they do not get what this session pushes
-// next.
-func (s *session) awaitDismissed(others []*session) {
+// awaitDismissed disconnects sessions that were dismissed. It waits for their blocking pops, so that they do not get what the caller pushes
+// next. caller is nil if it is a client of another node.
+func awaitDismissed(caller *session, others []*session) {
 	giveUpAt := time.Now().Add(dismissTimeout)
 	for _, other := range others {
 		for other.life.popping.Load() && !other.life.killed.Load() && time.Now().Before(giveUpAt) {
-			s.turnLock.handOff()
+			if caller != nil {
+				caller.turnLock.handOff()
+			}
 			time.Sleep(time.Millisecond)
 		}
 		other.kill()

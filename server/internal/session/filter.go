@@ -17,20 +17,21 @@ import (
 // option is repeated, the last one counts, except that the IDs of repeated NOT-ID options are combined, as are those of repeated ID options
 // in CLIENT LIST.
 type clientFilter struct {
-	caller     *session
+	host       *Host
+	caller     *session             // nil if another node has sent the options
 	kills      bool                 // the filter is for CLIENT KILL
 	conditions map[string]condition // by option
 	ids        []int64              // from the ID option, in argument order; nil matches any ID
 	notIDs     map[int64]bool       // NOT-ID
 }
 
-func newClientFilter(caller *session, kills bool) *clientFilter {
-	return &clientFilter{caller: caller, kills: kills, conditions: map[string]condition{}, notIDs: map[int64]bool{}}
+func newClientFilter(host *Host, caller *session, kills bool) *clientFilter {
+	return &clientFilter{host: host, caller: caller, kills: kills, conditions: map[string]condition{}, notIDs: map[int64]bool{}}
 }
 
 // sessions returns the selected sessions, in the order of the ID option if there is one, and otherwise oldest first.
 func (f *clientFilter) sessions() (list []*session) {
-	all := &f.caller.host.sessions
+	all := &f.host.sessions
 	if f.ids == nil {
 		list = all.list()
 	}
@@ -40,6 +41,25 @@ func (f *clientFilter) sessions() (list []*session) {
 		}
 	}
 	return slices.DeleteFunc(list, func(s *session) bool { return !f.selects(s) })
+}
+
+// kill disconnects the selected sessions, and returns their number.
+func (f *clientFilter) kill() (killed int64) {
+	var others []*session
+	for _, s := range f.sessions() {
+		if s.life.killed.Load() || s.life.ended.Load() || (s == f.caller && s.life.closing) { // the filter may list an ID twice
+			continue
+		}
+		killed++
+		if s == f.caller {
+			s.life.closing = true // after the reply has been sent
+		} else {
+			s.dismiss()
+			others = append(others, s)
+		}
+	}
+	awaitDismissed(f.caller, others)
+	return killed
 }
 
 func (f *clientFilter) selects(s *session) bool {
@@ -62,7 +82,7 @@ func (f *clientFilter) parse(args [][]byte) (problem string) {
 		case parse == nil:
 			args, problem = f.parseIDs(option == "not-id", args[1:])
 		default:
-			f.conditions[option], problem = parse(f.caller, option, string(args[1]))
+			f.conditions[option], problem = parse(f, option, string(args[1]))
 			args = args[2:]
 		}
 	}
@@ -111,7 +131,7 @@ func leadingIntegers(args [][]byte) (numbers []int64, rest [][]byte) {
 // parseClientKill parses the arguments of CLIENT KILL. By default the filter skips the caller, except in the old form, which takes just an
 // address.
 func parseClientKill(caller *session, args [][]byte) (f *clientFilter, problem string) {
-	f = newClientFilter(caller, true)
+	f = newClientFilter(caller.host, caller, true)
 	if len(args) == 1 {
 		return f, f.parse([][]byte{[]byte("addr"), args[0]})
 	}
@@ -123,7 +143,7 @@ func parseClientKill(caller *session, args [][]byte) (f *clientFilter, problem s
 type condition func(s *session) bool
 
 // A parseCondition returns the condition for the value of an option, or an error text. The option is in lower case.
-type parseCondition func(caller *session, option, value string) (condition, string)
+type parseCondition func(f *clientFilter, option, value string) (condition, string)
 
 // filterFlags are the flags that the FLAGS option accepts. Some of them never apply to any session.
 const filterFlags = "OSMPxbtRBdcuAUreTIiEN"
@@ -143,8 +163,8 @@ func conditionParser(option string) parseCondition {
 	if parse == nil || !negated {
 		return parse
 	}
-	return func(caller *session, option, value string) (condition, string) {
-		holds, problem := parse(caller, option, value)
+	return func(f *clientFilter, option, value string) (condition, string) {
+		holds, problem := parse(f, option, value)
 		return func(s *session) bool { return !holds(s) }, problem
 	}
 }
@@ -191,7 +211,7 @@ func (s *session) remoteIP() string {
 
 // byText selects the sessions whose attribute is not empty and equals the option's value.
 func byText(attribute func(*session) string) parseCondition {
-	return func(_ *session, _, value string) (condition, string) {
+	return func(_ *clientFilter, _, value string) (condition, string) {
 		return func(s *session) bool { return value != "" && attribute(s) == value }, ""
 	}
 }
@@ -199,7 +219,7 @@ func byText(attribute func(*session) string) parseCondition {
 // byLetters selects the sessions whose attribute contains every letter of the option's value. The value may contain only letters from
 // validLetters.
 func byLetters(validLetters string, attribute func(*session) string) parseCondition {
-	return func(_ *session, option, value string) (condition, string) {
+	return func(_ *clientFilter, option, value string) (condition, string) {
 		if strings.Trim(value, validLetters) != "" { // Trim leaves nothing only if every letter is in the set
 			return nil, errs.FilterLetters(option, value)
 		}
@@ -215,7 +235,7 @@ func byLetters(validLetters string, attribute func(*session) string) parseCondit
 
 // bySeconds selects the sessions whose age or idle time, as returned by seconds, is at least the option's value.
 func bySeconds(seconds func(*status, time.Time) int64) parseCondition {
-	return func(_ *session, option, value string) (condition, string) {
+	return func(_ *clientFilter, option, value string) (condition, string) {
 		minSeconds, ok := fsm.ParseInt([]byte(value))
 		switch {
 		case !ok:
@@ -228,7 +248,7 @@ func bySeconds(seconds func(*status, time.Time) int64) parseCondition {
 	}
 }
 
-func byType(_ *session, _, value string) (condition, string) {
+func byType(_ *clientFilter, _, value string) (condition, string) {
 	if strings.EqualFold(value, "master") || strings.EqualFold(value, "primary") { // no session is a connection to a master
 		return func(*session) bool { return false }, ""
 	}
@@ -239,19 +259,20 @@ func byType(_ *session, _, value string) (condition, string) {
 	return func(s *session) bool { return s.limit.class() == class }, ""
 }
 
-func byUser(caller *session, _, name string) (condition, string) {
-	if caller.node.Machine.Access().Users.Named(name) == nil {
-		caller.waiter.awaitState() // another node may just have created the user
+func byUser(f *clientFilter, _, name string) (condition, string) {
+	machine := f.host.node.Machine
+	if machine.Access().Users.Named(name) == nil && f.caller != nil {
+		f.caller.waiter.awaitState() // another node may just have created the user
 	}
-	if caller.node.Machine.Access().Users.Named(name) == nil {
+	if machine.Access().Users.Named(name) == nil {
 		return nil, "ERR No such user '" + name + "'"
 	}
 	return func(s *session) bool { return s.status.profile().user == name }, ""
 }
 
-func byDB(caller *session, option, value string) (condition, string) {
+func byDB(f *clientFilter, option, value string) (condition, string) {
 	db, ok := fsm.ParseInt([]byte(value))
-	maxDB := int64(caller.node.Machine.Databases() - 1)
+	maxDB := int64(f.host.node.Machine.Databases() - 1)
 	switch {
 	case !ok || db < math.MinInt32 || db > math.MaxInt32:
 		return nil, fmt.Sprintf(errs.FilterInteger, strings.ToUpper(option))
@@ -261,10 +282,10 @@ func byDB(caller *session, option, value string) (condition, string) {
 	return func(s *session) bool { return int64(s.status.profile().db) == db }, ""
 }
 
-func bySkipMe(caller *session, _, value string) (condition, string) {
+func bySkipMe(f *clientFilter, _, value string) (condition, string) {
 	switch strings.ToLower(value) {
 	case "yes":
-		return otherThan(caller), ""
+		return otherThan(f.caller), ""
 	case "no":
 		return otherThan(nil), ""
 	}

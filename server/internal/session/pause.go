@@ -24,7 +24,7 @@ const (
 )
 
 // A pause makes the commands of this node's clients wait until its time has passed, or until it is ended. It does not affect the
-// clients of other nodes, or the entries of the log. The zero value means that there is no pause.
+// clients of other nodes; see groups.Set.WritesPausedFor for that. The zero value means that there is no pause.
 type pause struct {
 	kind atomic.Int32 // holds a pauseKind; atomic because every command reads it
 
@@ -85,7 +85,7 @@ func (p *pause) remaining(minKind pauseKind) (ended <-chan struct{}, timeLeft ti
 // because their results may have changed.
 func (s *session) waitPause(e *commands.Info, args [][]byte) bool {
 	noPause := s.host.paused.kind.Load() == int32(pauseNone) && s.host.asleep.kind.Load() == int32(pauseNone)
-	if noPause || s.subs.monitoring || s.replica.isReplica() {
+	if (noPause && s.host.groups.WritesPausedFor() == 0) || s.subs.monitoring || s.replica.isReplica() {
 		return false
 	}
 	minKind := pauseAll
@@ -93,21 +93,34 @@ func (s *session) waitPause(e *commands.Info, args [][]byte) bool {
 		minKind = pauseWrites
 	}
 	held := false
-	for _, p := range [...]*pause{&s.host.asleep, &s.host.paused} {
-		for !s.life.closing {
-			ended, left := p.remaining(minKind)
-			if ended == nil {
-				break
-			}
-			held = true
-			s.flushPending()
-			s.client.Wait(&groups.Blocked{}, left, ended, nil)
+	for !s.life.closing {
+		changed, left := s.host.pauseFor(minKind)
+		if left == 0 {
+			break
 		}
+		held = true
+		s.flushPending()
+		s.client.Wait(&groups.Blocked{}, left, changed, nil)
 	}
 	if held && !s.life.closing && s.conn.HasEnded() { // the client may have left just before the pause ended
 		s.hangUp()
 	}
 	return held
+}
+
+// pauseFor returns the time left of a pause of kind minKind or stricter, or 0 if there is none. changed is closed if that pause may have
+// ended early.
+func (h *Host) pauseFor(minKind pauseKind) (changed <-chan struct{}, timeLeft time.Duration) {
+	for _, p := range [...]*pause{&h.asleep, &h.paused} {
+		if ended, left := p.remaining(minKind); ended != nil {
+			return ended, left
+		}
+	}
+	if minKind != pauseWrites {
+		return nil, 0
+	}
+	changed = h.groups.SharedChanged()
+	return changed, h.groups.WritesPausedFor()
 }
 
 // mayReplicate reports whether a command may change data or may have to reach the other nodes, so that it
@@ -145,14 +158,12 @@ func (h *Host) Paused() (actions string, remains time.Duration) {
 		return "all", remains
 	}
 	_, remains = h.paused.remaining(pauseWrites)
+	remains = max(remains, h.groups.WritesPausedFor())
 	if remains > 0 {
 		return "write", remains
 	}
 	return "none", 0
 }
-
-// Unpause ends CLIENT PAUSE early.
-func (h *Host) Unpause() { h.paused.end() }
 
 // Sleep suspends all commands for d, or until wake is called. It is independent of CLIENT PAUSE.
 func (h *Host) Sleep(d time.Duration) (wake func()) {

@@ -120,6 +120,10 @@ func testImportFileDuringFailover(t *harness.T) {
 	p := t.StartSubcommand("import", "-p", nodes[1].Port(), file)
 	redistest.Eventually(t, "a write of the import", func() error { return harness.AtLeast(nodes[1].Figure("clients", "blocked_clients"), 1) })
 	nodes[1].Kill()
+	redistest.Eventually(t, "the end of the pause", func() error {
+		_, err := nodes[0].Ask("CLIENT", "UNPAUSE")
+		return err
+	})
 	if status := p.Wait(); status != 0 || !strings.Contains(p.LogText(), " 0 kept") {
 		t.Fatalf("status %d: %s", status, p.LogText())
 	}

@@ -1,0 +1,66 @@
+package server
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// TestPauseCoversAllNodes: CLIENT PAUSE at one node holds the writes at the others, for longer than request-timeout, until any node ends it.
+func TestPauseCoversAllNodes(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		leader := start(t)
+		follower := leader.follower()
+		for _, pair := range [][2]*node{{leader, follower}, {follower, leader}} {
+			pausing, other := pair[0], pair[1]
+			admin, writer := pausing.dial(), other.dial()
+			admin.expect("del k", ":0")
+			admin.expect("client pause 600000 write", "+OK")
+			other.dial().expect("client pause 1 write", "+OK") // does not shorten the pause
+			writer.send("set k v")
+			time.Sleep(15 * time.Second)
+			admin.expect("exists k", ":0")
+			if info := other.dial().do("info"); !strings.Contains(info, "blocked_clients:1") {
+				t.Errorf("the write is not waiting:\n%s", info)
+			}
+			other.dial().expect("client unpause", "+OK")
+			writer.expectReplies("+OK")
+			admin.expect("del k", ":1")
+		}
+		waiter := follower.dial()
+		waiter.send("blpop jobs 1")
+		follower.waitBlocked(1)
+		leader.dial().expect("client pause 600000 write", "+OK")
+		waiter.expectReplies("(nil)") // it was blocked before the pause, and still times out
+		leader.dial().expect("client unpause", "+OK")
+		leader.dial().expect("client pause 300 all", "+OK")
+		began := time.Now()
+		follower.dial().expect("set k v", "+OK")
+		if waited := time.Since(began); waited < 290*time.Millisecond || waited > time.Second {
+			t.Errorf("the write has waited for %v of a pause of 300 ms", waited)
+		}
+	})
+}
+
+// TestKillUserOnAllNodes: the usual way to lock a user out must not leave its connections to other nodes open.
+func TestKillUserOnAllNodes(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		leader := start(t)
+		follower := leader.follower()
+		admin, bystander := leader.dial(), follower.dial()
+		admin.expect("acl setuser u on >old ~* +@all", "+OK")
+		here, there := leader.dial(), follower.dial()
+		here.expect("auth u old", "+OK")
+		there.expect("auth u old", "+OK")
+		admin.expect("acl setuser u resetpass >new", "+OK")
+		admin.expect("client kill user u type pubsub", ":0")
+		admin.expect("client kill user u", ":2")
+		synctest.Wait()
+		here.expectClosed()
+		there.expectClosed()
+		bystander.expect("ping", "+PONG")
+	})
+}
