@@ -82,6 +82,8 @@ type Options struct {
 	Network Network
 	// Dir is the data directory, in which the server records the newest users; empty if there is none.
 	Dir string
+	// PasswordChanged is called in a goroutine when the passwords of the default user have changed after Ready; may be nil.
+	PasswordChanged func()
 	// Disk is used to modify that record, and the files of the change feed. The zero value uses the real file system.
 	Disk fileutil.Disk
 	// Fatal receives the first panic in any of the server's goroutines, as a *panics.Error. By then the server has disconnected its

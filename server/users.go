@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -95,6 +96,10 @@ func comparableText(node *core.Node, users *acl.Users) string {
 // usersChanged is called under the lock of group 0's machine when its users have changed.
 func (s *Server) usersChanged(earlier, current *fsm.Access) {
 	s.node.KnownUsers.Changed(current.Users)
+	was, now := earlier.Users.Named(acl.Default), current.Users.Named(acl.Default)
+	if notify := s.options.PasswordChanged; notify != nil && s.node.Ready.Load() && !slices.Equal(was.Passwords(), now.Passwords()) {
+		s.node.Go(notify)
+	}
 	if s.node.NewestUsers() == current { // otherwise the node is replaying changes that its clients have already been checked against
 		s.sessions.AccessChanged(earlier, current)
 	}

@@ -144,21 +144,22 @@ func (in *instance) build(events *event.Journal) (err error) {
 	in.machine = fsm.New()
 	in.backups = newNodeBackups(o, in.machine, func() *server.Server { return in.server }, in.fail, in.log)
 	in.server, err = server.New(server.Options{
-		Machine:       in.machine,
-		Config:        o.Config,
-		Network:       o.Network,
-		Dir:           o.Config.Get("dir"),
-		Disk:          o.Disk,
-		Log:           in.log,
-		LogLevel:      given.LogLevel,
-		WallClock:     o.WallClock,
-		Version:       o.Version,
-		RunID:         randomHex(20),
-		ClientIDBase:  randomIDBase(),
-		ConfigFile:    o.ConfigFile,
-		Supervisor:    given.Process.Supervisor,
-		WaitReason:    in.wait.Reason,
-		SharedProcess: !given.Process.Exclusive,
+		Machine:         in.machine,
+		Config:          o.Config,
+		Network:         o.Network,
+		Dir:             o.Config.Get("dir"),
+		Disk:            o.Disk,
+		Log:             in.log,
+		LogLevel:        given.LogLevel,
+		WallClock:       o.WallClock,
+		Version:         o.Version,
+		RunID:           randomHex(20),
+		ClientIDBase:    randomIDBase(),
+		ConfigFile:      o.ConfigFile,
+		PasswordChanged: func() { startPassword{options: o}.recordChange(in.log) },
+		Supervisor:      given.Process.Supervisor,
+		WaitReason:      in.wait.Reason,
+		SharedProcess:   !given.Process.Exclusive,
 		Shutdown: func(save, now bool) error {
 			in.end(&shutdownRequest{why: "a client sent SHUTDOWN", save: save, now: now})
 			return nil

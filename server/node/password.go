@@ -135,6 +135,14 @@ func (p startPassword) record() error {
 	return p.options.Disk.WriteFile(p.recordPath(), []byte(configured+" "+current))
 }
 
+// recordChange notes that the cluster's password has changed since the start. Even if it is changed back, the configuration may have got
+// the password in between.
+func (p startPassword) recordChange(log *slog.Logger) {
+	if err := p.options.Disk.WriteFile(p.recordPath(), []byte(digestText(p.configured())+" changed")); err != nil {
+		log.Warn("this node cannot record that the password has changed", "error", err)
+	}
+}
+
 // passwordError returns the error for a node whose requirepass differs from clusterPassword.
 func passwordError(clusterPassword string) error {
 	const name = fsm.ParamRequirePass

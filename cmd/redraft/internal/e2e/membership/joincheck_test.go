@@ -90,6 +90,20 @@ func testLoginRemovedFromConfiguration(t *harness.T) {
 	p.Start().Ready()
 }
 
+// TestStartAfterPasswordWasChangedBack: the configuration has got a password that the cluster had only for a while.
+func TestStartAfterPasswordWasChangedBack(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		p := t.NewNode("n1", "--requirepass", "OLD").Start().Ready()
+		t.MustRun("cli", "-p", p.Port(), "-a", "OLD", "SET", "k", "v")
+		t.MustRun("cli", "-p", p.Port(), "-a", "OLD", "CONFIG", "SET", "requirepass", "NEW")
+		t.MustRun("cli", "-p", p.Port(), "-a", "NEW", "CONFIG", "SET", "requirepass", "OLD")
+		p.Stop()
+		p.Args = append(p.Args, "--requirepass", "NEW")
+		redistest.Eventually(t, "the warning", p.Start().Logs("requirepass in this node's configuration has no effect"))
+		t.ExpectRun(0, "cli -a OLD -p "+p.Port()+" GET k", "v")
+	})
+}
+
 // TestPasswordAddedToMember: an operator adds requirepass to a member of a cluster that has data and no password. That does not protect the
 // data, so the node must not start.
 func TestPasswordAddedToMember(t *testing.T) { harness.Simulated(t, testPasswordAddedToMember) }
