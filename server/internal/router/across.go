@@ -2,6 +2,7 @@ package router
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -149,11 +150,16 @@ func (x *crossing) loggedParts() []*part {
 func (x *crossing) send(parts []*part) []*Call {
 	c := x.client
 	r := Request{client: c, rules: rules{whole: true, noRetry: true, atWatcher: x.watches()}, calls: make([]Call, 0, len(parts))}
+	scripts := findQueuedScripts(x.commands)
 	for i, p := range x.plan.Parts {
 		queue := make([]Call, len(p.Pieces))
+		unsent := maps.Clone(scripts)
 		for j, piece := range p.Pieces {
 			whole := &x.commands[piece.Command]
 			queue[j] = Call{Info: whole.Info, Args: piece.Args, Remember: whole.Remember, arrival: x.call.arrival}
+			if from, ok := unsent.take(whole, piece.Command); ok {
+				queue[j] = *c.asEval(&queue[j], string(x.commands[from].Args[1]))
+			}
 		}
 		call := NewTransaction(c.router.exec, execArgs, queue)
 		call.slot = command.NoSlot

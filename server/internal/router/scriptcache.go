@@ -1,6 +1,9 @@
 package router
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/consistency"
@@ -30,12 +33,49 @@ func (s scriptCache) prepare(call *Call, withSource bool) *Call {
 		}
 	case call.Spec.Script == command.ByDigest && (withSource || !g.HasScript(call.Args[1])):
 		if source, ok := s.sourceOf(call.Args[1]); ok {
-			args := fsm.WithSource(call.Spec, call.Args, source)
-			spec, _ := c.node.Commands.Specs.Lookup(args)
-			return &Call{Info: c.node.Commands.Of(spec), Args: args, DB: call.DB, Remember: call.Remember}
+			return c.asEval(call, source)
 		}
 	}
 	return call
+}
+
+// asEval returns the call that runs the script of an EVALSHA or EVALSHA_RO by its source.
+func (c *Client) asEval(call *Call, source string) *Call {
+	args := fsm.WithSource(call.Spec, call.Args, source)
+	spec, _ := c.node.Commands.Specs.Lookup(args)
+	return &Call{Info: c.node.Commands.Of(spec), Args: args, DB: call.DB, Remember: call.Remember, arrival: call.arrival}
+}
+
+// queuedScripts has, by digest, the position of the first command of a transaction that brings a script. A later EVALSHA must find that
+// script in any group, although no cache has it yet.
+type queuedScripts map[string]int
+
+func findQueuedScripts(queue []Call) queuedScripts {
+	if !slices.ContainsFunc(queue, func(q Call) bool { return q.Spec.Script == command.ByDigest }) {
+		return nil
+	}
+	scripts := queuedScripts{}
+	for i, q := range slices.Backward(queue) {
+		if q.Spec.Script == command.BySource {
+			scripts[string(fsm.ScriptDigest(q.Args[1]))] = i
+		}
+	}
+	return scripts
+}
+
+// take returns the position of the command that has the script for the EVALSHA at a position, and forgets the script. ok is false if the
+// command is another one, or if no earlier command has its script.
+func (s queuedScripts) take(q *Call, position int) (from int, ok bool) {
+	if q.Spec.Script != command.ByDigest {
+		return 0, false
+	}
+	digest := strings.ToLower(string(q.Args[1]))
+	from, ok = s[digest]
+	if !ok || from > position {
+		return 0, false
+	}
+	delete(s, digest)
+	return from, true
 }
 
 // sourceOf returns the source of a script for a data group. The script may just have been loaded through another node, so sourceOf asks the
