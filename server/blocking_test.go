@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -263,6 +264,25 @@ func TestBlockingUncertain(t *testing.T) {
 		c.expect("blpop list 0", "-"+errs.MovingOn)
 		n.cluster.failProposals(nil)
 		c.expect("get list", "(nil)")
+	})
+}
+
+// TestUncertainPopIsDelivered: the leader's answer is lost, and the node learns only later that the command has popped an element.
+func TestUncertainPopIsDelivered(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		c, producer := n.dial(), n.dial()
+		n.cluster.hideOutcomes()
+		n.cluster.onRead(func(context.Context, int) error {
+			time.Sleep(time.Second)
+			return nil
+		})
+		c.send("blpop list 0")
+		time.Sleep(time.Second / 2)
+		n.cluster.failProposals(nil)
+		producer.expect("rpush list x", ":1")
+		c.expectReplies("[list x]")
 	})
 }
 

@@ -107,6 +107,11 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 			c.Wait(&groups.Blocked{Group: g, Origin: &w.Origin, End: make(chan groups.Ending, 1)}, math.MaxInt64, done, nil)
 		}
 	}
+	if proposal.Failure == errs.Uncertain && !core.IsClosed(done) {
+		// The command may have popped an element in an entry that this node has not applied yet. If the wait fails, nobody can tell.
+		_ = c.node.Cluster().WaitLinearizable(c.Deadline.Begin(c.node.Settings.RequestTimeout()), g.Number, false)
+		c.Deadline.End()
+	}
 	answered := m.Leave(w)
 	if early := time.Duration(w.TimedOut)*time.Millisecond - time.Since(began); early > 0 {
 		// The command timed out early, because a new leader's clock is ahead. Wait for the rest of the timeout.
