@@ -22,6 +22,7 @@ func TestLostRightsEndCommands(t *testing.T) {
 			{"xread block 0 streams s $", "", "db=1"},
 			{"subscribe c", "[subscribe c :1]", "-@pubsub"},
 			{"psubscribe c*", "[psubscribe c* :1]", "-psubscribe"},
+			{"subscribe c", "[subscribe c :1]", "resetchannels (&* +get)"},
 			{"client tracking on bcast", "+OK", "-client|tracking"},
 			{"monitor", "+OK", "-monitor"},
 			{"sync", "", "-sync"},

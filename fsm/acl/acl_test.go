@@ -308,7 +308,7 @@ func TestKeepsChannels(t *testing.T) {
 		want        bool
 	}{
 		{"&*", "&a", true}, {"&a", "&*", false}, {"&a &b", "&a", true}, {"&a", "&a &b", false},
-		{"(&a)", "&a", true}, {"", "&a", false}, {"", "", true}, {"(&*)", "&*", true},
+		{"(&a)", "&a", false}, {"", "&a", false}, {"", "", true}, {"(&*)", "&*", false}, {"&a &b", "&a (&b)", true},
 	} {
 		if got := user(t, table, c.now).KeepsChannels(user(t, table, c.before)); got != c.want {
 			t.Errorf("KeepsChannels of %q after %q: got %v", c.now, c.before, got)

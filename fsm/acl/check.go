@@ -195,6 +195,14 @@ func (u *User) AllowsChannel(channel []byte, isPattern bool, budget *Budget) boo
 	return slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allowsChannel(channel, isPattern, budget) })
 }
 
+// MaySubscribe is like AllowsChannel, but the selector with the channel must also allow the command with which a client subscribes.
+func (u *User) MaySubscribe(spec *command.Spec, channel []byte, budget *Budget) bool {
+	a := invocation{spec: spec, args: [][]byte{[]byte(spec.Name), channel}, place: firstDatabase(), budget: *budget}
+	allowed := u.check(&a).Reason == Allowed
+	*budget = a.budget
+	return allowed
+}
+
 // CanReadAllKeys reports whether one selector allows a command and also reading every key. That is required for
 // invocations that read keys whose names are not among the arguments (command.Spec.DynamicKeysOption).
 func (u *User) CanReadAllKeys(spec *command.Spec, args [][]byte) bool {
@@ -214,17 +222,18 @@ func (u *User) canReadAllKeys(a *invocation) bool {
 	})
 }
 
-// KeepsChannels reports whether u may still subscribe to everything that oldUser, a previous version of the user, could. It compares the
-// patterns as strings, so it may return false even though the new patterns match everything that the old ones did.
+// KeepsChannels reports whether u may still subscribe to everything that oldUser, a previous version of the user, could, provided that it
+// may run the command at all. It may return false even so: it compares the patterns as strings, and does not combine selectors.
 func (u *User) KeepsChannels(oldUser *User) bool {
+	if len(u.selectors) != 1 {
+		return false
+	}
+	if u.selectors[0].allChannels {
+		return true
+	}
 	current := map[string]bool{}
-	for i := range u.selectors {
-		if u.selectors[i].allChannels {
-			return true
-		}
-		for _, p := range u.selectors[i].channels {
-			current[p] = true
-		}
+	for _, p := range u.selectors[0].channels {
+		current[p] = true
 	}
 	for i := range oldUser.selectors {
 		if oldUser.selectors[i].allChannels {

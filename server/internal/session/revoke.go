@@ -76,7 +76,7 @@ func (s *session) reviewStreams() {
 		return
 	}
 	u, budget := s.newestUser(), reviewLimit // limited, because the check holds up log entries
-	if u == nil || s.auth.grants.ForbidsStreams(u) || hasForbiddenChannel(s.subs.subscriber, u, &budget) {
+	if u == nil || s.auth.grants.ForbidsStreams(u) || s.hasForbiddenChannel(u, &budget) {
 		s.life.closing = true
 	}
 }
@@ -93,7 +93,7 @@ func (h *Host) AccessChanged(earlier, current *fsm.Access) {
 			keep = was != nil && u.KeepsChannels(was)
 			keeps[u] = keep
 		}
-		return !keep && hasForbiddenChannel(s.subs.subscriber, u, &budget)
+		return !keep && s.hasForbiddenChannel(u, &budget)
 	}
 	for _, s := range h.sessions.all() {
 		p := s.status.shown.Load()
@@ -124,15 +124,16 @@ func (h *Host) EndDoubted() {
 // reviewLimit limits the work of comparing subscriptions with changed rules while a log entry waits. It corresponds to about two seconds.
 const reviewLimit acl.Budget = 100_000_000
 
-// hasForbiddenChannel reports whether a client has subscribed to a channel that u does not allow, or whether the budget ran out before that
+// hasForbiddenChannel reports whether the client has subscribed to a channel that u does not allow, or whether the budget ran out before that
 // was known.
-func hasForbiddenChannel(s *pubsub.Subscriber, u *acl.User, budget *acl.Budget) bool {
+func (s *session) hasForbiddenChannel(u *acl.User, budget *acl.Budget) bool {
 	for kind := range pubsub.Kinds {
-		if s.Len(kind) == 0 {
+		if s.subs.subscriber.Len(kind) == 0 {
 			continue
 		}
-		forbidden := func(name string) bool { return !u.AllowsChannel([]byte(name), kind == pubsub.Pattern, budget) }
-		if s.Any(kind, forbidden) {
+		spec, _ := s.node.Commands.Specs.Lookup([][]byte{[]byte(subscribed[kind])})
+		forbidden := func(name string) bool { return !u.MaySubscribe(spec, []byte(name), budget) }
+		if s.subs.subscriber.Any(kind, forbidden) {
 			return true
 		}
 	}
