@@ -30,7 +30,7 @@ type fetching struct {
 
 	mu           sync.Mutex
 	sources      map[int]*groupSource // by group
-	subscribedAt time.Time            // when AwaitFetchers was last called
+	subscribedAt time.Time            // when AwaitMessages was last called
 }
 
 // A groupSource is where this node gets the messages of one data group from. It outlives this node's copies, and the group.
@@ -235,9 +235,9 @@ func (s *Set) AnswerMessages(ctx context.Context, body []byte) ([]byte, error) {
 	return source.backlog.Load().Answer(ctx, q)
 }
 
-// AwaitFetchers waits until this node is sure to get the next messages of all groups, or until ctx ends. SUBSCRIBE calls it before it
-// subscribes. If ctx ends first, the subscriber is disconnected later, because it may miss messages until then.
-func (s *Set) AwaitFetchers(ctx context.Context) {
+// AwaitMessages waits until this node has delivered the messages that the data groups had committed before the call, and is sure to get
+// the next ones. If ctx ends before it is sure, its subscribers are disconnected later, because they may miss messages until then.
+func (s *Set) AwaitMessages(ctx context.Context) {
 	f := &s.fetching
 	f.mu.Lock()
 	f.subscribedAt = time.Now()
@@ -247,25 +247,22 @@ func (s *Set) AwaitFetchers(ctx context.Context) {
 		return
 	}
 	f.signal()
+	var waiting sync.WaitGroup
 	for i := range m.Groups {
-		if g := &m.Groups[i]; isFetched(m, g) {
-			awaitPosition(ctx, f.sourceOf(g.Number).cursor)
+		g := &m.Groups[i]
+		if !isFetched(m, g) {
+			continue
 		}
+		waiting.Add(1)
+		s.node.Go(func() {
+			defer waiting.Done()
+			if own := s.Hosted(g.Number); own != nil {
+				_ = backlogCopy{own}.WaitCurrent(ctx) // if the copy has lost contact, its subscribers are disconnected in due course
+			}
+			f.sourceOf(g.Number).cursor.CatchUp(ctx)
+		})
 	}
-}
-
-// awaitPosition waits until a cursor has a position, or ctx ends.
-func awaitPosition(ctx context.Context, cursor *remote.Cursor) {
-	for ctx.Err() == nil {
-		index, _, changed := cursor.Position()
-		if index != 0 {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
+	waiting.Wait()
 }
 
 // TidyMessages drops the messages that other nodes no longer need, and stops the Fetchers if the subscribers are gone. It is called every
@@ -312,4 +309,9 @@ func (b backlogCopy) State() remote.State {
 // WaitApplied implements remote.Copy.
 func (b backlogCopy) WaitApplied(ctx context.Context, index uint64) error {
 	return b.g.node.Cluster().WaitApplied(ctx, b.g.Number, index)
+}
+
+// WaitCurrent implements remote.Copy.
+func (b backlogCopy) WaitCurrent(ctx context.Context) error {
+	return b.g.node.Cluster().WaitLinearizable(ctx, b.g.Number, false)
 }

@@ -27,6 +27,8 @@ type Copy interface {
 	State() State
 	// WaitApplied returns when the copy has applied the entry at index.
 	WaitApplied(ctx context.Context, index uint64) error
+	// WaitCurrent returns when the copy has applied all that the group had committed before the call.
+	WaitCurrent(ctx context.Context) error
 }
 
 // State describes a Copy at one moment.
@@ -148,8 +150,14 @@ func (b *Backlog) IsAsked() bool {
 	return !b.askedAt.IsZero()
 }
 
-// Answer answers a request as soon as there are messages for it, and after a second at the latest.
+// Answer answers a request as soon as there are messages for it, and after a second at the latest. It answers a request for a
+// confirmation as soon as the copy is current.
 func (b *Backlog) Answer(ctx context.Context, q Request) ([]byte, error) {
+	if q.confirm && !b.copy.State().Sealed {
+		if err := b.copy.WaitCurrent(ctx); err != nil {
+			return nil, err
+		}
+	}
 	open, cancel := context.WithTimeout(ctx, openTime)
 	defer cancel()
 	a := answer{upTo: q.after}
@@ -172,7 +180,8 @@ func (b *Backlog) Answer(ctx context.Context, q Request) ([]byte, error) {
 		}
 		a.doubtful = state.Doubtful
 		a.final = state.Sealed && len(rest) == 0
-		if len(a.messages) > 0 || a.doubtful || a.final || seen >= answerBytes || open.Err() != nil {
+		a.confirms = q.confirm && a.upTo >= state.Applied
+		if len(a.messages) > 0 || q.confirm || a.doubtful || a.final || seen >= answerBytes || open.Err() != nil {
 			return a.encode(), nil
 		}
 		if len(rest) == 0 {

@@ -1,6 +1,8 @@
 package remote
 
 import (
+	"context"
+	"math"
 	"sync"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -17,7 +19,10 @@ type Cursor struct {
 
 	mu      sync.Mutex
 	index   uint64        // the messages of all entries up to this index have been delivered; 0 if the cursor has no position
-	changed chan struct{} // see Position; nil while nobody waits
+	changed chan struct{} // see position; nil while nobody waits
+
+	// The calls of CatchUp are numbered. The messages from before those up to caughtUp have been delivered.
+	catchUps, caughtUp uint64
 
 	hasCopy bool
 	lastOwn uint64 // the copy's last entry that had messages, or may have had some
@@ -34,21 +39,69 @@ func NewCursor(isNew bool, skipped func()) *Cursor {
 	return c
 }
 
-// Position returns the index up to which messages have been delivered, or 0 if the cursor has no position. followsCopy is true if the next
-// messages come from this node's copy. changed is closed when the cursor gets or loses its position, or its copy.
-func (c *Cursor) Position() (index uint64, followsCopy bool, changed <-chan struct{}) {
+// A position is the state of a Cursor at one moment.
+type position struct {
+	index       uint64 // up to which messages have been delivered; 0 if the cursor has no position
+	followsCopy bool   // the next messages come from this node's copy
+	catchUp     uint64 // the number of the last call of CatchUp, or 0 if that has been served
+
+	// changed is closed when the cursor gets or loses its position or its copy, when a first CatchUp begins, and when some have been served.
+	changed <-chan struct{}
+}
+
+func (c *Cursor) position() position {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	p := position{index: c.index, followsCopy: c.followsCopy(), changed: c.nextChange()}
+	if c.catchUps > c.caughtUp {
+		p.catchUp = c.catchUps
+	}
+	return p
+}
+
+// nextChange returns the channel that signal closes. The caller holds the mutex.
+func (c *Cursor) nextChange() <-chan struct{} {
 	if c.changed == nil {
 		c.changed = make(chan struct{})
 	}
-	return c.index, c.followsCopy(), c.changed
+	return c.changed
 }
+
+// CatchUp waits until the Fetcher has delivered all messages that the group had committed before the call, or until ctx ends. It returns
+// early if the next messages come from this node's copy.
+func (c *Cursor) CatchUp(ctx context.Context) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.followsCopy() {
+		return
+	}
+	if c.catchUps == c.caughtUp { // only the first call interrupts the Fetcher, so that many calls cannot starve it
+		c.signal()
+	}
+	c.catchUps++
+	for own := c.catchUps; c.caughtUp < own && !c.followsCopy() && ctx.Err() == nil; {
+		changed := c.nextChange()
+		c.mu.Unlock()
+		wait(ctx, changed, nil)
+		c.mu.Lock()
+	}
+}
+
+// serve ends the calls of CatchUp up to a number.
+func (c *Cursor) serve(catchUp uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.caughtUp = catchUp
+	c.signal()
+}
+
+// finish records that the group will have no more messages.
+func (c *Cursor) finish() { c.serve(math.MaxUint64) }
 
 // followsCopy reports whether everything that the copy has produced so far has been delivered. The caller holds the mutex.
 func (c *Cursor) followsCopy() bool { return c.hasCopy && c.lastOwn <= c.index }
 
-// signal closes the channel that Position has returned. The caller holds the mutex.
+// signal closes the channel that nextChange has returned. The caller holds the mutex.
 func (c *Cursor) signal() {
 	if c.changed != nil {
 		close(c.changed)

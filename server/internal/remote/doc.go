@@ -12,6 +12,8 @@
 //
 // Safety rests on steps 3 and 4 alone. If a member is wrong about who has subscribers, it keeps too few messages, knows that, and says so.
 //
+// Before a subscription begins or ends, [Cursor.CatchUp] makes the Fetcher ask for all messages that have been committed so far.
+//
 // A node that gets a copy of the group switches to it as soon as the Cursor has reached the copy's last message. When the node drops the
 // copy, the Fetcher continues where the copy has stopped.
 package remote

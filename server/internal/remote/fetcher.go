@@ -56,10 +56,10 @@ func (f *Fetcher) Run(ctx context.Context) {
 	var failing outage
 	var preferred string
 	for turn := 0; ctx.Err() == nil; {
-		index, followsCopy, changed := f.Cursor.Position()
-		if followsCopy {
+		at := f.Cursor.position()
+		if at.followsCopy {
 			failing = outage{}
-			wait(ctx, changed, nil)
+			wait(ctx, at.changed, nil)
 			continue
 		}
 		members, exists := f.Members()
@@ -69,9 +69,10 @@ func (f *Fetcher) Run(ctx context.Context) {
 		}
 		began := time.Now()
 		round := max(len(members), 1)
-		final, err := f.fetch(ctx, pick(members, turn), index, changed, min(1+failing.requests/round, maxSlowdown))
+		final, err := f.fetch(ctx, pick(members, turn), at, min(1+failing.requests/round, maxSlowdown))
 		switch {
 		case final:
+			f.Cursor.finish()
 			return
 		case err == nil:
 			failing = outage{}
@@ -87,12 +88,13 @@ func (f *Fetcher) Run(ctx context.Context) {
 			}
 			f.Disconnect(err)
 			if !exists {
+				f.Cursor.finish()
 				return
 			}
 			failing = outage{since: time.Now()}
 		}
 		if failing.requests%round == 0 {
-			wait(ctx, changed, time.After(retryPause))
+			wait(ctx, at.changed, time.After(retryPause))
 		}
 	}
 }
@@ -123,12 +125,14 @@ func wait(ctx context.Context, changed <-chan struct{}, timeout <-chan time.Time
 	}
 }
 
-// fetch asks a member for the messages after index, and delivers them. It gives up when moved is closed. slowdown multiplies the timeout.
+// fetch asks a member for the messages after a position, and delivers them. It gives up when that changes. slowdown multiplies the timeout.
 //
 // A filter knows only the subscriptions that existed when it was made. So if there is a new one, fetch discards the answer. The next request
 // then has no filter, because otherwise a node whose clients subscribe all the time would never get anywhere.
-func (f *Fetcher) fetch(ctx context.Context, id string, index uint64, moved <-chan struct{}, slowdown int) (final bool, err error) {
+func (f *Fetcher) fetch(ctx context.Context, id string, at position, slowdown int) (final bool, err error) {
+	index, moved := at.index, at.changed
 	q := Request{Group: f.Group, after: index, filter: filter{noEvents: !f.WantsEvents()}}
+	q.confirm = at.catchUp != 0 && index != 0 // a first position must not have to wait for an election
 	timeout := openTime + time.Duration(slowdown)*answerTimeout
 	var grown <-chan struct{}
 	switch {
@@ -162,6 +166,8 @@ func (f *Fetcher) fetch(ctx context.Context, id string, index uint64, moved <-ch
 		return false, errOutdated
 	case a.doubtful && !a.final:
 		return false, errDoubtful
+	case a.confirms && q.confirm:
+		f.Cursor.serve(at.catchUp)
 	}
 	return a.final, nil
 }

@@ -22,21 +22,21 @@ type Request struct {
 	Group  int
 	after  uint64 // the index after which messages are wanted; 0 asks only for an index at which to start
 	filter filter
+	// confirm asks for all messages that the group has committed so far, and for an answer even if there are none.
+	confirm bool
 }
 
 // The flags of a request. The flag for all names of a pubsub.Kind is flagAll shifted left by the kind.
 const (
 	flagNoEvents byte = 1 << iota
 	flagAll
+	flagConfirm = flagAll << pubsub.Kinds
 )
 
 func (q *Request) encode() []byte {
 	b := binary.AppendUvarint([]byte{Ask}, uint64(q.Group))
 	b = binary.AppendUvarint(b, q.after)
-	var flags byte
-	if q.filter.noEvents {
-		flags |= flagNoEvents
-	}
+	flags := flagIf(q.filter.noEvents, flagNoEvents) | flagIf(q.confirm, flagConfirm)
 	for kind, all := range q.filter.All {
 		if all {
 			flags |= flagAll << kind
@@ -60,6 +60,7 @@ func ParseRequest(b []byte) (q Request, err error) {
 	q.after = r.Uvarint()
 	flags := r.Byte()
 	q.filter.noEvents = flags&flagNoEvents != 0
+	q.confirm = flags&flagConfirm != 0
 	for kind := range pubsub.Kinds {
 		q.filter.All[kind] = flags&(flagAll<<kind) != 0
 		for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
@@ -78,6 +79,7 @@ type answer struct {
 	gap      bool   // the member lacks some of the messages; the other fields are not set
 	final    bool   // the group will never have another message
 	doubtful bool   // the member may be cut off from the group, so there may be newer messages
+	confirms bool   // the group had committed no later entry when the request arrived
 	messages []fsm.Publication
 }
 
@@ -86,6 +88,7 @@ const (
 	flagGap byte = 1 << iota
 	flagFinal
 	flagDoubtful
+	flagConfirms
 )
 
 // The flags of a message.
@@ -103,7 +106,7 @@ func flagIf(set bool, flag byte) byte {
 }
 
 func (a *answer) encode() []byte {
-	b := []byte{flagIf(a.gap, flagGap) | flagIf(a.final, flagFinal) | flagIf(a.doubtful, flagDoubtful)}
+	b := []byte{flagIf(a.gap, flagGap) | flagIf(a.final, flagFinal) | flagIf(a.doubtful, flagDoubtful) | flagIf(a.confirms, flagConfirms)}
 	b = binary.AppendUvarint(b, a.upTo)
 	b = binary.AppendUvarint(b, uint64(len(a.messages)))
 	for _, m := range a.messages {
@@ -122,6 +125,7 @@ func parseAnswer(b []byte, group int) (a answer, err error) {
 	a.gap = flags&flagGap != 0
 	a.final = flags&flagFinal != 0
 	a.doubtful = flags&flagDoubtful != 0
+	a.confirms = flags&flagConfirms != 0
 	a.upTo = r.Uvarint()
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		m := fsm.Publication{From: group, Index: r.Uvarint()}

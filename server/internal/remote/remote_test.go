@@ -40,6 +40,8 @@ func (m *member) WaitApplied(context.Context, uint64) error {
 	return nil
 }
 
+func (m *member) WaitCurrent(ctx context.Context) error { return m.WaitApplied(ctx, 0) }
+
 // A group has three members, and one outside node that fetches its messages.
 type group struct {
 	hub     *pubsub.Hub
@@ -322,4 +324,33 @@ func TestGoldenBytes(t *testing.T) {
 			t.Errorf("%d bytes of the answer: %v, %v", n, got, err)
 		}
 	}
+}
+
+// TestCatchUp: CatchUp returns after the earlier messages, however many there are, and does not wait for later ones.
+func TestCatchUp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g, began := startGroup(t), time.Now()
+		large := string(make([]byte, answerBytes))
+		var want []string
+		for _, messages := range [][]string{nil, {"a"}, nil, {large, large, "b"}} {
+			for _, message := range messages {
+				g.publish("other", message)
+				g.publish("news", message)
+			}
+			want = append(want, messages...)
+			var callers sync.WaitGroup
+			for i := range 20 {
+				callers.Go(func() {
+					time.Sleep(time.Duration(i) * time.Millisecond)
+					g.cursor.CatchUp(t.Context())
+					g.expect(t, 0, want...)
+				})
+			}
+			callers.Wait()
+		}
+		if took := time.Since(began); took > openTime/2 {
+			t.Errorf("catching up took %v", took)
+		}
+	})
 }

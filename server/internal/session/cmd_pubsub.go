@@ -105,6 +105,9 @@ func subscribeTo(kind pubsub.Kind) handler {
 // unsubscribeFrom returns the handler of UNSUBSCRIBE and its variants. Without names, all subscriptions of the kind end.
 func unsubscribeFrom(kind pubsub.Kind) handler {
 	return func(s *session, args [][]byte, _ reply.Sink) {
+		if s.subs.subscriber.Len(kind) > 0 {
+			s.subs.awaitPublished(s.host.groups)
+		}
 		s.outbox.Enable()
 		names := args[1:]
 		if len(names) == 0 {

@@ -29,9 +29,9 @@ const (
 	publishedRetry   = 20 * time.Millisecond // the pause between attempts
 )
 
-// awaitPublished waits until this node has applied everything that was acknowledged before the current batch of commands, and the
-// session's own writes, so that a new subscriber gets no earlier messages. In a sharded cluster it also waits until the node is sure to get
-// the next messages of all groups. It waits only once per batch, unless the session has written since the last wait.
+// awaitPublished waits until this node has delivered the messages that were acknowledged before the current batch of commands, and those of
+// the session's own writes. So a subscription that begins gets none of them, and one that ends has got them all. It waits only once per
+// batch, unless the session has written since the last wait.
 func (sub *subscriptions) awaitPublished(set *groups.Set) {
 	wroteAt := sub.client.WroteAt(core.RootGroup)
 	if sub.published && sub.publishedAfter == wroteAt {
@@ -39,7 +39,7 @@ func (sub *subscriptions) awaitPublished(set *groups.Set) {
 	}
 	sub.published = true
 	sub.publishedAfter = wroteAt
-	set.AwaitFetchers(sub.client.Deadline.Begin(publishedTimeout))
+	set.AwaitMessages(sub.client.Deadline.Begin(publishedTimeout))
 	sub.client.Deadline.End()
 	ctx := sub.client.Deadline.Begin(min(publishedTimeout, sub.node.Settings.RequestTimeout()))
 	defer sub.client.Deadline.End()

@@ -1,6 +1,7 @@
 package crossgroup
 
 import (
+	"crypto/sha1"
 	"fmt"
 	"strings"
 	"testing"
@@ -58,12 +59,38 @@ func TestFeatures(t *testing.T) {
 		}{
 			{"watch", checkWatch}, {"pops", checkPops}, {"streams", checkStreams}, {"tokens", checkTokens}, {"refusals", checkRefusals},
 			{"large", checkLargeValues}, {"pushes", checkPushes}, {"hot", checkHotKeys}, {"expiry", checkExpiry}, {"users", checkUsers},
+			{"digests", checkDigests}, {"subscriptions", checkSubscriptions},
 		} {
 			t.Log(test.name)
 			test.run(newPlace(t, c, test.name))
 		}
 		harness.Agree(t, c.Nodes)
 	})
+}
+
+// checkDigests: EVALSHA finds a script that an earlier command of its transaction has brought to another group.
+func checkDigests(p *place) {
+	for i, keys := range [][2]string{{"@a", "#a"}, {"#b", "@b"}} {
+		source := fmt.Sprintf("return(redis.call('incr',KEYS[1]))--%d", i)
+		again := fmt.Sprintf("EVALSHA %X 1 %s", sha1.Sum([]byte(source)), keys[1])
+		p.connect(p.node).run("MULTI", "OK", "EVAL "+source+" 1 "+keys[0], "QUEUED", again, "QUEUED", again, "QUEUED", "EXEC", "[1 1 2]")
+	}
+}
+
+// checkSubscriptions: a subscription gets exactly the messages from between its two commands, whichever group publishes them.
+func checkSubscriptions(p *place) {
+	publisher := p.connect(p.far)
+	for _, n := range p.cluster.Nodes {
+		subscriber := p.connect(n)
+		for _, key := range []string{"@k", "#k", "@k", "#k"} {
+			publish := "EVAL redis.call('incr',KEYS[1]);redis.call('publish','c',ARGV[1]);return(1) 1 " + key
+			publisher.run(publish+" before", "1")
+			subscriber.run("SUBSCRIBE c", "[subscribe c 1]")
+			publisher.run(publish+" between", "1")
+			subscriber.send("UNSUBSCRIBE")
+			subscriber.expect("[message c between]", "[unsubscribe c 0]")
+		}
+	}
 }
 
 // checkUsers: a command across groups needs no permission for transactions.
