@@ -1,7 +1,7 @@
 # Three nodes that form a cluster by themselves, for those who do not use Helm. Copy this file, set "image" in the copy, and
 # create the Secret as docs/kubernetes.md says.
 #
-# "make manifest" generates this file from the chart. Checksum of both: e6d3c2fab4c50029
+# "make manifest" generates this file from the chart. Checksum of both: db7b29a50c70e36f
 ---
 # Source: redraft/templates/disruptionbudget.yaml
 apiVersion: policy/v1

@@ -19,10 +19,10 @@ const deleteWork = 1_000_000
 func dropCommands() []*command.Spec {
 	return []*command.Spec{
 		dropSyntax(dropIndexOption).declare(command.Spec{Name: "ft.dropindex", Usage: "index:string [DD]",
-			Summary: "Delete a search index and, with DD, its keys", Differs: "In a sharded cluster, DD is not atomic."},
+			Summary: "Delete a search index and, with DD, its keys", Differs: "In cluster mode, DD is not atomic."},
 			call.IndexHooks{DropOnly: func(args [][]byte) [][]byte { return args[:2] }, ForIndex: dropIndexArgs}),
 		dropSyntax(dropOption).declare(command.Spec{Name: "ft.drop", Usage: "index:string [KEEPDOCS]", Level: call.LevelProduction,
-			Summary: "Delete a search index and, unless KEEPDOCS is given, its keys", Differs: "In a sharded cluster, it is not atomic."},
+			Summary: "Delete a search index and, unless KEEPDOCS is given, its keys", Differs: "In cluster mode, it is not atomic."},
 			call.IndexHooks{DropOnly: func(args [][]byte) [][]byte { return [][]byte{args[0], args[1], []byte("KEEPDOCS")} }}),
 	}
 }
