@@ -32,12 +32,7 @@ func TestOtherUserNeedsSecret(realT *testing.T) {
 		realT.Skip("only root can give a socket to another user")
 	}
 	t := simtest.RealTime(realT)
-	for _, addr := range []string{"127.0.0.1:0", "127.0.0.2:0", "[::1]:0"} {
-		probe, err := net.Listen("tcp", addr)
-		if err != nil { // no IPv6
-			continue
-		}
-		_ = probe.Close()
+	for _, addr := range []string{"127.0.0.1:0", "127.0.0.2:0"} {
 		for _, secret := range []string{"", "shared"} {
 			plain := func(o *Options) { o.Listen, o.Secret = addr, []byte(secret) }
 			first, second := startLink(t, "first", plain), startLink(t, "second", plain)

@@ -29,7 +29,8 @@ func TestMetricNames(t *testing.T) { harness.Simulated(t, testMetricNames) }
 
 func testMetricNames(t *harness.T) {
 	lead := t.MonitoredCluster("--heartbeat-timeout", "1000", "--backup-dir", t.TempDir(), "--archive-dir", t.TempDir(),
-		"--availability-zone", "a", "--backup-url", "s3://backups/prod", "--backup-endpoint", "http://127.0.0.1:"+t.FreePort())[0]
+		"--availability-zone", "a", "--machine-name", "m", "--backup-url", "s3://backups/prod",
+		"--backup-endpoint", "http://127.0.0.1:"+t.FreePort())[0]
 	cert, key := authority.New(t).Issue(authority.Leaf{Name: "node"})
 	lead.Must("CONFIG", "SET", "tls-cert-file", cert, "tls-key-file", key, "tls-auth-clients", "no", "tls-port", t.FreePort())
 	lead.Must("SET", "key", "value")
