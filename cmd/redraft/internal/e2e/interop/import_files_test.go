@@ -118,7 +118,15 @@ func testImportFileDuringFailover(t *harness.T) {
 	nodes := t.StartSpread(3, "--cluster-enabled", "yes").Running()
 	nodes[1].Must("CLIENT", "PAUSE", "600000", "WRITE") // so that the import cannot end too early
 	p := t.StartSubcommand("import", "-p", nodes[1].Port(), file)
-	redistest.Eventually(t, "a write of the import", func() error { return harness.AtLeast(nodes[1].Figure("clients", "blocked_clients"), 1) })
+	redistest.Eventually(t, "a write of the import", func() bool {
+		for i, n := range nodes { // all nodes pause, so the import may never get beyond the first one that it writes to
+			if n.Figure("clients", "blocked_clients") >= 1 {
+				nodes[1], nodes[i] = n, nodes[1]
+				return true
+			}
+		}
+		return false
+	})
 	nodes[1].Kill()
 	redistest.Eventually(t, "the end of the pause", func() error {
 		_, err := nodes[0].Ask("CLIENT", "UNPAUSE")
