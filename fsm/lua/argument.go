@@ -48,8 +48,8 @@ func isMethodCall(L *lua.LState) bool {
 	if f == nil || f.Function.IsG || f.PC == 0 {
 		return false
 	}
-	register, ok := calledOf(f.Function.Proto.Code[f.PC-1])
-	return ok && strings.HasPrefix(threadOf(L).engine.variableOf(L, f.Function, f.PC-1, int(register)), "method ")
+	register, ok := calledOf(f.Running())
+	return ok && strings.HasPrefix(threadOf(L).engine.variableOf(L, f.Function, f.PC-1, register), "method ")
 }
 
 // isName reports whether s, the interpreter's name for a function, is an identifier by which the script called the function. If there is

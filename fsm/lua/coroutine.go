@@ -80,7 +80,7 @@ func (e *Engine) resume(L *lua.LState, resume lua.LGFunction) int {
 	if f := t.inside.CurrentFrame; e.limits.Large && f != nil && !f.Function.IsG && f.PC > 0 {
 		// gopher-lua does not set missing results of yield to nil, so pad the arguments of resume, which become those results. Operand C
 		// of the suspended call is the number of results that it expects, plus 1.
-		L.SetTop(max(L.GetTop(), int(operandC(f.Function.Proto.Code[f.PC-1]))))
+		L.SetTop(max(L.GetTop(), f.Running().C()))
 	}
 	n := resume(L)
 	if e.halted != running {
@@ -160,6 +160,6 @@ func isCallInstruction(f *vm.Frame) bool {
 	if f.Function.IsG {
 		return false
 	}
-	op := int(f.Function.Proto.Code[f.PC-1] >> 26)
+	op := f.Running().Op()
 	return op == lua.OP_CALL || op == lua.OP_TAILCALL
 }

@@ -17,19 +17,19 @@ func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
 		t.callGo(L, base)
 		return
 	}
-	var inst uint32 // the last instruction that this loop fetched
+	var inst vm.Instruction // the last instruction that this loop fetched
 	for {
 		f := state.CurrentFrame
 		// A function is being entered, unless a jump has led back to its first instruction.
-		if f.PC == 0 && inst>>26 != uint32(lua.OP_JMP) {
+		if f.PC == 0 && inst.Op() != lua.OP_JMP {
 			t.countArgTable(f)
 		}
 		isTraced := e.trace.NeedsSteps()
 		if e.steps > e.checkpoint && t.depth() <= maxCalls && cap(state.Registry.Array) <= t.countedRegisters && !t.singleStep && !isTraced {
 			e.steps -= state.RunSimple(e.steps-e.checkpoint, &t.numbers)
 		}
-		inst = f.Function.Proto.Code[f.PC]
 		f.PC++
+		inst = f.Running()
 		if isTraced {
 			t.traceStep()
 		}
@@ -42,47 +42,47 @@ func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
 
 // execute executes an instruction if it cannot be left to gopher-lua, and reports whether it did. gopher-lua knows nothing about the small
 // tables of package vm or about the journal, its operator ^ is not portable, and it copies long strings in one piece.
-func (t *thread) execute(f *vm.Frame, inst uint32) bool {
+func (t *thread) execute(f *vm.Frame, inst vm.Instruction) bool {
 	e := t.engine
 	L := t.L
-	a := f.LocalBase + int(operandA(inst))
-	switch inst >> 26 {
-	case opGetTable, opGetTableKS, opSelf:
-		object := t.register(f, operandB(inst))
-		vm.Store(L, a, e.index(L, object, t.operand(f, operandC(inst))))
-		if inst>>26 == opSelf {
+	a := f.LocalBase + inst.A()
+	switch inst.Op() {
+	case lua.OP_GETTABLE, lua.OP_GETTABLEKS, lua.OP_SELF:
+		object := t.register(f, inst.B())
+		vm.Store(L, a, e.index(L, object, t.operand(f, inst.C())))
+		if inst.Op() == lua.OP_SELF {
 			vm.Store(L, a+1, object)
 		}
 		return true
-	case opSetTable, opSetTableKS:
-		e.assign(L, t.register(f, operandA(inst)), t.operand(f, operandB(inst)), t.operand(f, operandC(inst)))
+	case lua.OP_SETTABLE, lua.OP_SETTABLEKS:
+		e.assign(L, t.register(f, inst.A()), t.operand(f, inst.B()), t.operand(f, inst.C()))
 		return true
-	case opNewTable:
-		vm.Store(L, a, vm.NewTable(int(operandB(inst)), int(operandC(inst))))
+	case lua.OP_NEWTABLE:
+		vm.Store(L, a, vm.NewTable(inst.B(), inst.C()))
 		return true
-	case opConcat:
+	case lua.OP_CONCAT:
 		return t.concat(f, inst)
-	case opPower:
+	case lua.OP_POW:
 		return t.power(f, inst)
-	case opSetUpvalue:
-		u := f.Function.Upvalues[operandB(inst)]
-		e.trace.Assign(u, t.register(f, operandA(inst)))
+	case lua.OP_SETUPVAL:
+		u := f.Function.Upvalues[inst.B()]
+		e.trace.Assign(u, t.register(f, inst.A()))
 		e.countTrace(L)
 		e.journal.BeforeAssignment(u)
-	case opSetList:
+	case lua.OP_SETLIST:
 		t.prepareList(f, inst)
 	}
 	return false
 }
 
 // prepareList prepares a table for gopher-lua, which is about to store a block of values from a table constructor in it.
-func (t *thread) prepareList(f *vm.Frame, inst uint32) {
-	table, ok := t.register(f, operandA(inst)).(*lua.LTable)
+func (t *thread) prepareList(f *vm.Frame, inst vm.Instruction) {
+	table, ok := t.register(f, inst.A()).(*lua.LTable)
 	if !ok {
 		return
 	}
 	t.engine.journal.BeforeChange(table)
-	block := int(operandC(inst))
+	block := inst.C()
 	if block == 0 { // a very long constructor: the block number is in the next word, and is wrong if compiled without Limits.Large
 		vm.Index(table)
 		block = int(f.Function.Proto.Code[f.PC])
@@ -94,8 +94,8 @@ func (t *thread) prepareList(f *vm.Frame, inst uint32) {
 }
 
 // concat executes the operator .. if all operands are strings, and reports whether it did.
-func (t *thread) concat(f *vm.Frame, inst uint32) bool {
-	values := t.inside.Registry.Array[f.LocalBase:][operandB(inst) : operandC(inst)+1]
+func (t *thread) concat(f *vm.Frame, inst vm.Instruction) bool {
+	values := t.inside.Registry.Array[f.LocalBase:][inst.B() : inst.C()+1]
 	size := 0
 	for _, v := range values {
 		s, ok := v.(lua.LString)
@@ -108,7 +108,7 @@ func (t *thread) concat(f *vm.Frame, inst uint32) bool {
 	for _, v := range values {
 		text = bigcopy.Append(text, string(v.(lua.LString)))
 	}
-	vm.Store(t.L, f.LocalBase+int(operandA(inst)), lua.LString(vm.StringOf(text)))
+	vm.Store(t.L, f.LocalBase+inst.A(), lua.LString(vm.StringOf(text)))
 	return true
 }
 

@@ -126,7 +126,7 @@ func concatenation(e *Engine, L *lua.LState) int {
 	if _, ok := textOf(wrong); ok {
 		wrong = L.Get(2)
 	}
-	e.typeError(L, "concatenate", wrong, func(inst uint32) (uint32, bool) { return concatOperand(L, wrong, inst) })
+	e.typeError(L, "concatenate", wrong, func(inst vm.Instruction) (int, bool) { return concatOperand(L, wrong, inst) })
 	return 0
 }
 
@@ -146,10 +146,10 @@ func callError(e *Engine, L *lua.LState) int {
 }
 
 // concatOperand returns the last register that holds v among the operands of the concatenation inst.
-func concatOperand(L *lua.LState, v lua.LValue, inst uint32) (uint32, bool) {
+func concatOperand(L *lua.LState, v lua.LValue, inst vm.Instruction) (int, bool) {
 	state := vm.StateOf(L)
-	for n := operandC(inst); opcode(inst) == lua.OP_CONCAT && n >= operandB(inst) && n < constantBit; n-- {
-		if state.Registry.Array[state.CurrentFrame.Parent.LocalBase+int(n)] == v {
+	for n := inst.C(); inst.Op() == lua.OP_CONCAT && n >= inst.B() && n < vm.MaxRegisters; n-- {
+		if state.Registry.Array[state.CurrentFrame.Parent.LocalBase+n] == v {
 			return n, true
 		}
 	}

@@ -82,13 +82,13 @@ func constantOf(e ast.Expr) (float64, bool) {
 const stepsOfPower = 10
 
 // power executes a ^ instruction with Limits.Portable, and reports whether it did. Operands that are not numbers are left to metatables.
-func (t *thread) power(f *vm.Frame, inst uint32) bool {
-	a, ok1 := t.operand(f, operandB(inst)).(lua.LNumber)
-	b, ok2 := t.operand(f, operandC(inst)).(lua.LNumber)
+func (t *thread) power(f *vm.Frame, inst vm.Instruction) bool {
+	a, ok1 := t.operand(f, inst.B()).(lua.LNumber)
+	b, ok2 := t.operand(f, inst.C()).(lua.LNumber)
 	if !ok1 || !ok2 || !t.engine.limits.Portable {
 		return false
 	}
 	t.engine.steps -= stepsOfPower // the next instruction checks the limit
-	vm.Store(t.L, f.LocalBase+int(operandA(inst)), t.numbers.Value(lua.LNumber(elementary.Pow(float64(a), float64(b)))))
+	vm.Store(t.L, f.LocalBase+inst.A(), t.numbers.Value(lua.LNumber(elementary.Pow(float64(a), float64(b)))))
 	return true
 }

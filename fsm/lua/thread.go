@@ -56,38 +56,9 @@ func (t *thread) Value(any) any { return nil }
 // depth returns the number of open calls, including those of threads that wait for this one.
 func (t *thread) depth() int { return t.callsBelow + t.inside.CurrentFrame.Index }
 
-// The instructions that are checked before they are executed, with gopher-lua's opcodes.
-const (
-	opMoveN       = uint32(lua.OP_MOVEN)
-	opLoadNil     = uint32(lua.OP_LOADNIL)
-	opGetTable    = uint32(lua.OP_GETTABLE)
-	opGetTableKS  = uint32(lua.OP_GETTABLEKS)
-	opSelf        = uint32(lua.OP_SELF)
-	opModulo      = uint32(lua.OP_MOD)
-	opPower       = uint32(lua.OP_POW)
-	opLength      = uint32(lua.OP_LEN)
-	opEqual       = uint32(lua.OP_EQ)
-	opLess        = uint32(lua.OP_LT)
-	opLessOrEqual = uint32(lua.OP_LE)
-	opClose       = uint32(lua.OP_CLOSE)
-	opSetGlobal   = uint32(lua.OP_SETGLOBAL)
-	opSetUpvalue  = uint32(lua.OP_SETUPVAL)
-	opSetTable    = uint32(lua.OP_SETTABLE)
-	opSetTableKS  = uint32(lua.OP_SETTABLEKS)
-	opNewTable    = uint32(lua.OP_NEWTABLE)
-	opConcat      = uint32(lua.OP_CONCAT)
-	opSetList     = uint32(lua.OP_SETLIST)
-	opClosure     = uint32(lua.OP_CLOSURE)
-	opCall        = uint32(lua.OP_CALL)
-	opTailCall    = uint32(lua.OP_TAILCALL)
-	opReturn      = uint32(lua.OP_RETURN)
-	opVararg      = uint32(lua.OP_VARARG)
-	opForPrep     = uint32(lua.OP_FORPREP)
-)
-
 // count counts the cost of an instruction before it runs. It is called for each instruction that vm.State.RunSimple does not execute. It
 // raises an error if the script must not continue.
-func (t *thread) count(f *vm.Frame, inst uint32) {
+func (t *thread) count(f *vm.Frame, inst vm.Instruction) {
 	e := t.engine
 	e.steps--
 	if e.steps < e.checkpoint {
@@ -103,59 +74,59 @@ func (t *thread) count(f *vm.Frame, inst uint32) {
 	if n := cap(t.inside.Registry.Array); n > t.countedRegisters {
 		t.registryGrown(n)
 	}
-	switch inst >> 26 {
-	case opSetTable, opSetTableKS:
+	switch inst.Op() {
+	case lua.OP_SETTABLE, lua.OP_SETTABLEKS:
 		t.beforeSetTable(f, inst)
-	case opGetTable, opGetTableKS, opSelf:
-		if key := t.operand(f, operandC(inst)); vm.IsLong(key) || e.metatables > uncountedMetatables {
-			if table, ok := t.register(f, operandB(inst)).(*lua.LTable); ok {
+	case lua.OP_GETTABLE, lua.OP_GETTABLEKS, lua.OP_SELF:
+		if key := t.operand(f, inst.C()); vm.IsLong(key) || e.metatables > uncountedMetatables {
+			if table, ok := t.register(f, inst.B()).(*lua.LTable); ok {
 				e.countLookup(t.L, table, key, "__index")
 			}
 		}
-	case opEqual:
-		if a := t.operand(f, operandB(inst)); vm.IsLong(a) {
-			e.countEquality(t.L, a, t.operand(f, operandC(inst)))
+	case lua.OP_EQ:
+		if a := t.operand(f, inst.B()); vm.IsLong(a) {
+			e.countEquality(t.L, a, t.operand(f, inst.C()))
 		}
-	case opLess, opLessOrEqual:
-		if a := t.operand(f, operandB(inst)); vm.IsLong(a) {
-			e.countOrdering(t.L, a, t.operand(f, operandC(inst)))
+	case lua.OP_LT, lua.OP_LE:
+		if a := t.operand(f, inst.B()); vm.IsLong(a) {
+			e.countOrdering(t.L, a, t.operand(f, inst.C()))
 		}
-	case opModulo:
+	case lua.OP_MOD:
 		t.beforeModulo(f, inst)
-	case opForPrep:
+	case lua.OP_FORPREP:
 		t.beforeLoop(f, inst)
-	case opLength:
+	case lua.OP_LEN:
 		t.beforeLength(f, inst)
-	case opSetGlobal:
-		e.beforeAssignment(t.L, f.Function.Env, f.Function.Proto.Constants[operandBx(inst)], t.register(f, operandA(inst)))
-	case opNewTable:
-		e.countMemory(t.L, e.newTableBytes(int(operandB(inst)), int(operandC(inst))))
-	case opConcat:
+	case lua.OP_SETGLOBAL:
+		e.beforeAssignment(t.L, f.Function.Env, f.Function.Proto.Constants[inst.Bx()], t.register(f, inst.A()))
+	case lua.OP_NEWTABLE:
+		e.countMemory(t.L, e.newTableBytes(inst.B(), inst.C()))
+	case lua.OP_CONCAT:
 		t.beforeConcat(f, inst)
-	case opSetList:
+	case lua.OP_SETLIST:
 		t.beforeSetList(f, inst)
-	case opMoveN:
-		e.countStepsLevel1(t.L, int(operandC(inst))/movedValuesPerStep)
-	case opLoadNil:
-		e.countStepsLevel1(t.L, int(operandB(inst))/movedValuesPerStep)
-	case opClosure:
+	case lua.OP_MOVEN:
+		e.countStepsLevel1(t.L, inst.C()/movedValuesPerStep)
+	case lua.OP_LOADNIL:
+		e.countStepsLevel1(t.L, inst.B()/movedValuesPerStep)
+	case lua.OP_CLOSURE:
 		e.countMemory(t.L, closureSize)
 		e.countUpvalues(t)
-	case opClose:
+	case lua.OP_CLOSE:
 		e.countUpvalues(t)
-	case opCall, opTailCall, opReturn:
-		if operandB(inst) == 0 { // the instruction passes all values up to the top of the registry
+	case lua.OP_CALL, lua.OP_TAILCALL, lua.OP_RETURN:
+		if inst.B() == 0 { // the instruction passes all values up to the top of the registry
 			t.countValues(t.inside.Registry.Top - f.LocalBase)
 		}
-		if inst>>26 != opReturn {
-			if fn, ok := t.register(f, operandA(inst)).(*lua.LFunction); ok && !fn.IsG && fn.Proto.NumUsedRegisters >= minCountedRegisters {
+		if inst.Op() != lua.OP_RETURN {
+			if fn, ok := t.register(f, inst.A()).(*lua.LFunction); ok && !fn.IsG && fn.Proto.NumUsedRegisters >= minCountedRegisters {
 				e.countStepsLevel1(t.L, int(fn.Proto.NumUsedRegisters)/movedValuesPerStep)
 			}
 		}
-		if inst>>26 != opCall && t.inside.Upvalues != nil {
+		if inst.Op() != lua.OP_CALL && t.inside.Upvalues != nil {
 			e.countUpvalues(t)
 		}
-	case opVararg:
+	case lua.OP_VARARG:
 		e.countSteps(t.L, f.NArgs/valuesPerStep)
 	}
 }
@@ -177,21 +148,21 @@ func (t *thread) registryGrown(size int) {
 }
 
 // beforeSetTable counts the steps and the memory of an assignment to a field.
-func (t *thread) beforeSetTable(f *vm.Frame, inst uint32) {
-	if table, ok := t.register(f, operandA(inst)).(*lua.LTable); ok {
+func (t *thread) beforeSetTable(f *vm.Frame, inst vm.Instruction) {
+	if table, ok := t.register(f, inst.A()).(*lua.LTable); ok {
 		e := t.engine
-		key := t.operand(f, operandB(inst))
+		key := t.operand(f, inst.B())
 		if vm.IsLong(key) || e.metatables > uncountedMetatables {
 			e.countLookup(t.L, table, key, "__newindex")
 		}
-		e.beforeAssignment(t.L, table, key, t.operand(f, operandC(inst)))
+		e.beforeAssignment(t.L, table, key, t.operand(f, inst.C()))
 	}
 }
 
 // beforeLoop converts the initial value, the limit and the step of a numeric for loop if they are strings that contain numbers, because
 // gopher-lua rejects all strings there. It does nothing without Limits.Lenient.
-func (t *thread) beforeLoop(f *vm.Frame, inst uint32) {
-	first := f.LocalBase + int(operandA(inst))
+func (t *thread) beforeLoop(f *vm.Frame, inst vm.Instruction) {
+	first := f.LocalBase + inst.A()
 	for i := first; i < first+3 && t.engine.limits.Lenient; i++ {
 		if s, ok := t.inside.Registry.Array[i].(lua.LString); ok {
 			if n, ok := t.engine.numberOf(t.L, s); ok {
@@ -202,25 +173,25 @@ func (t *thread) beforeLoop(f *vm.Frame, inst uint32) {
 }
 
 // beforeLength counts the steps of #t.
-func (t *thread) beforeLength(f *vm.Frame, inst uint32) {
-	if table, ok := t.register(f, operandB(inst)).(*lua.LTable); ok && t.engine.limits.CountAll {
+func (t *thread) beforeLength(f *vm.Frame, inst vm.Instruction) {
+	if table, ok := t.register(f, inst.B()).(*lua.LTable); ok && t.engine.limits.CountAll {
 		t.engine.length(t.L, table)
 	}
 }
 
 // beforeSetList counts the values that a table constructor adds.
-func (t *thread) beforeSetList(f *vm.Frame, inst uint32) {
+func (t *thread) beforeSetList(f *vm.Frame, inst vm.Instruction) {
 	n := t.listLength(f, inst)
 	t.engine.countMemory(t.L, 2*valueSize*n)
 	t.engine.countSteps(t.L, n)
 }
 
 // listLength returns the number of values that a SETLIST instruction stores.
-func (t *thread) listLength(f *vm.Frame, inst uint32) int {
-	if n := operandB(inst); n > 0 {
-		return int(n)
+func (t *thread) listLength(f *vm.Frame, inst vm.Instruction) int {
+	if n := inst.B(); n > 0 {
+		return n
 	}
-	return t.inside.Registry.Top - f.LocalBase - int(operandA(inst)) - 1
+	return t.inside.Registry.Top - f.LocalBase - inst.A() - 1
 }
 
 // countValues counts the steps of a call or return that passes n values.
@@ -230,32 +201,32 @@ func (t *thread) countValues(n int) {
 }
 
 // beforeModulo counts the steps of the operator %.
-func (t *thread) beforeModulo(f *vm.Frame, inst uint32) {
-	if a, ok := t.operand(f, operandB(inst)).(lua.LNumber); ok {
-		if b, ok := t.operand(f, operandC(inst)).(lua.LNumber); ok {
+func (t *thread) beforeModulo(f *vm.Frame, inst vm.Instruction) {
+	if a, ok := t.operand(f, inst.B()).(lua.LNumber); ok {
+		if b, ok := t.operand(f, inst.C()).(lua.LNumber); ok {
 			t.engine.countModulo(t.L, float64(a), float64(b))
 		}
 	}
 }
 
 // register returns the value of a register of a call.
-func (t *thread) register(f *vm.Frame, n uint32) lua.LValue {
-	return t.inside.Registry.Array[f.LocalBase+int(n)]
+func (t *thread) register(f *vm.Frame, n int) lua.LValue {
+	return t.inside.Registry.Array[f.LocalBase+n]
 }
 
-// operand returns the value of a register or, if the ninth bit is set, of a constant.
-func (t *thread) operand(f *vm.Frame, n uint32) lua.LValue {
-	if n&constantBit != 0 {
-		return f.Function.Proto.Constants[n&0xff]
+// operand returns the value of a register or of a constant.
+func (t *thread) operand(f *vm.Frame, n int) lua.LValue {
+	if n >= vm.MaxRegisters {
+		return f.Function.Proto.Constants[n-vm.MaxRegisters]
 	}
-	return t.inside.Registry.Array[f.LocalBase+int(n)]
+	return t.inside.Registry.Array[f.LocalBase+n]
 }
 
 // beforeConcat counts the string that the operator .. creates. If all operands are strings or numbers, it replaces the numbers with their
 // text in Lua's format, since gopher-lua formats them differently.
-func (t *thread) beforeConcat(f *vm.Frame, inst uint32) {
-	from := f.LocalBase + int(operandB(inst))
-	to := f.LocalBase + int(operandC(inst))
+func (t *thread) beforeConcat(f *vm.Frame, inst vm.Instruction) {
+	from := f.LocalBase + inst.B()
+	to := f.LocalBase + inst.C()
 	size, plain := 0, true
 	values := t.inside.Registry.Array[from : to+1]
 	for _, v := range values {

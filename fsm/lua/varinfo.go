@@ -11,10 +11,10 @@ import (
 
 // typeError raises the error for an operator that cannot be applied to a value, such as "attempt to index local 'x' (a
 // nil value)". pickOperand takes the operator's instruction and returns the operand that holds v.
-func (e *Engine) typeError(L *lua.LState, operation string, v lua.LValue, pickOperand func(inst uint32) (operand uint32, ok bool)) {
+func (e *Engine) typeError(L *lua.LState, operation string, v lua.LValue, pickOperand func(inst vm.Instruction) (operand int, ok bool)) {
 	if f := vm.StateOf(L).CurrentFrame.Parent; f != nil && !f.Function.IsG && f.PC > 0 {
-		if operand, ok := pickOperand(f.Function.Proto.Code[f.PC-1]); ok && operand&constantBit == 0 {
-			if name := e.variableOf(L, f.Function, f.PC-1, int(operand)); name != "" {
+		if operand, ok := pickOperand(f.Running()); ok && operand < vm.MaxRegisters {
+			if name := e.variableOf(L, f.Function, f.PC-1, operand); name != "" {
 				e.fail(L, "attempt to %s %s (a %s value)", operation, name, v.Type())
 			}
 		}
@@ -22,34 +22,26 @@ func (e *Engine) typeError(L *lua.LState, operation string, v lua.LValue, pickOp
 	e.fail(L, "attempt to %s a %s value", operation, v.Type())
 }
 
-// constantBit is set in an operand that is a constant.
-const constantBit = 0x100
-
-// opcode and the functions below it return the fields of an instruction.
-func opcode(inst uint32) int              { return int(inst >> 26) }
-func operandA(inst uint32) uint32         { return inst >> 18 & 0xff }
-func operandB(inst uint32) uint32         { return inst & 0x1ff }
-func operandC(inst uint32) uint32         { return inst >> 9 & 0x1ff }
-func operandBx(inst uint32) uint32        { return inst & 0x3ffff }
-func firstOf(inst uint32) (uint32, bool)  { return operandB(inst), true }
-func secondOf(inst uint32) (uint32, bool) { return operandC(inst), true }
+// firstOf and secondOf return the operands of a binary operator.
+func firstOf(inst vm.Instruction) (int, bool)  { return inst.B(), true }
+func secondOf(inst vm.Instruction) (int, bool) { return inst.C(), true }
 
 // indexedOf returns the operand that an instruction indexes.
-func indexedOf(inst uint32) (uint32, bool) {
-	switch opcode(inst) {
+func indexedOf(inst vm.Instruction) (int, bool) {
+	switch inst.Op() {
 	case lua.OP_GETTABLE, lua.OP_GETTABLEKS, lua.OP_SELF:
-		return operandB(inst), true
+		return inst.B(), true
 	case lua.OP_SETTABLE, lua.OP_SETTABLEKS:
-		return operandA(inst), true
+		return inst.A(), true
 	}
 	return 0, false
 }
 
 // calledOf returns the operand that an instruction calls.
-func calledOf(inst uint32) (uint32, bool) {
-	switch opcode(inst) {
+func calledOf(inst vm.Instruction) (int, bool) {
+	switch inst.Op() {
 	case lua.OP_CALL, lua.OP_TAILCALL:
-		return operandA(inst), true
+		return inst.A(), true
 	}
 	return 0, false
 }
@@ -67,14 +59,14 @@ func (e *Engine) variableOf(L *lua.LState, fn *lua.LFunction, pc, register int) 
 		if pc%visitedValuesPerStep == 0 { // the search may be long
 			e.countStepsLevel2(L, 1)
 		}
-		inst := code[pc]
-		op := opcode(inst)
+		inst := vm.Instruction(code[pc])
+		op := inst.Op()
 		switch {
 		case op == lua.OP_JMP || op == lua.OP_FORLOOP || op == lua.OP_FORPREP || op == lua.OP_TFORLOOP:
 			return ""
-		case op == lua.OP_MOVEN && int(operandA(inst)) <= register:
+		case op == lua.OP_MOVEN && inst.A() <= register:
 			return ""
-		case int(operandA(inst)) == register && setsA(op):
+		case inst.A() == register && setsA(op):
 			return e.variableSetBy(L, fn, pc, inst)
 		}
 	}
@@ -105,40 +97,40 @@ func setsA(op int) bool {
 }
 
 // variableSetBy is like variableOf, but for the instruction that has set the register.
-func (e *Engine) variableSetBy(L *lua.LState, fn *lua.LFunction, pc int, inst uint32) string {
-	key := func(at uint32) (string, bool) {
-		if int(at) >= len(fn.Proto.Constants) {
+func (e *Engine) variableSetBy(L *lua.LState, fn *lua.LFunction, pc int, inst vm.Instruction) string {
+	key := func(at int) (string, bool) {
+		if at >= len(fn.Proto.Constants) {
 			return "", false
 		}
 		s, ok := fn.Proto.Constants[at].(lua.LString)
 		return string(s), ok
 	}
 	kind, name, ok := "", "", false
-	switch opcode(inst) {
+	switch inst.Op() {
 	case lua.OP_GETGLOBAL:
 		kind = "global"
-		name, ok = key(operandBx(inst))
+		name, ok = key(inst.Bx())
 	case lua.OP_GETTABLE, lua.OP_GETTABLEKS:
 		kind, name, ok = "field", "?", true
-		if c := operandC(inst); c&constantBit != 0 {
-			if text, isText := key(c &^ constantBit); isText {
+		if c := inst.C(); c >= vm.MaxRegisters {
+			if text, isText := key(c - vm.MaxRegisters); isText {
 				name = text
 			}
 		}
 	case lua.OP_SELF:
 		kind = "method"
-		if c := operandC(inst); c&constantBit != 0 {
-			name, ok = key(c &^ constantBit)
+		if c := inst.C(); c >= vm.MaxRegisters {
+			name, ok = key(c - vm.MaxRegisters)
 		}
 	case lua.OP_GETUPVAL:
-		if at := int(operandB(inst)); at < len(fn.Proto.DbgUpvalues) {
+		if at := inst.B(); at < len(fn.Proto.DbgUpvalues) {
 			kind = "upvalue"
 			name = fn.Proto.DbgUpvalues[at]
 			ok = true
 		}
 	case lua.OP_MOVE:
-		if from := operandB(inst); from < operandA(inst) {
-			return e.variableOf(L, fn, pc, int(from))
+		if from := inst.B(); from < inst.A() {
+			return e.variableOf(L, fn, pc, from)
 		}
 	}
 	if !ok {

@@ -184,7 +184,7 @@ func scriptImports() map[string][]string {
 		"fsm/lua":                    {"fsm/lua/*", "fsm/reply", "fsm/elementary", "fsm/internal/dialect"},
 		"fsm/lua/clib":               nil,
 		"fsm/scripts":                {"fsm/lua"},
-		"fsm/lua/internal/chunk":     nil,
+		"fsm/lua/internal/chunk":     {"fsm/lua/internal/vm"},
 		"fsm/lua/internal/vm":        nil,
 		"fsm/lua/internal/variables": {"fsm/lua/internal/vm"},
 	}

@@ -5,6 +5,8 @@ import (
 
 	lua "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 const (
@@ -18,9 +20,6 @@ const (
 
 	blockFields = 50
 )
-
-func opcode(inst uint32) int        { return int(inst >> 26) }
-func registerOf(inst uint32) uint32 { return inst >> 18 & 0xff }
 
 // Functions returns a function and all functions inside it.
 func Functions(p *lua.FunctionProto) []*lua.FunctionProto {
@@ -53,21 +52,22 @@ func PrepareLongTables(body []ast.Stmt) []ast.Stmt {
 // NumberBlocks repairs the constructors with more than ShortTable fields in a function. A block number that does not fit into the SETLIST
 // instruction belongs in the next word of the code, but the compiler writes 0 there.
 func NumberBlocks(p *lua.FunctionProto) {
-	var lastBlock [256]uint32 // the last block number, indexed by the register that holds the table
-	for pc, inst := range p.Code {
-		if opcode(inst) != lua.OP_SETLIST {
+	var lastBlock [vm.MaxRegisters]uint32 // the last block number, indexed by the register that holds the table
+	for pc, word := range p.Code {
+		inst := vm.Instruction(word)
+		if inst.Op() != lua.OP_SETLIST {
 			continue
 		}
-		table := registerOf(inst)
-		before := p.Code[pc-1]
-		setsKey := opcode(before) == lua.OP_SETTABLE || opcode(before) == lua.OP_SETTABLEKS
-		afterKey := setsKey && registerOf(before) == table
-		switch block := inst >> 9 & 0x1ff; {
+		table := inst.A()
+		before := vm.Instruction(p.Code[pc-1])
+		setsKey := before.Op() == lua.OP_SETTABLE || before.Op() == lua.OP_SETTABLEKS
+		afterKey := setsKey && before.A() == table
+		switch block := inst.C(); {
 		case block != 0:
-			lastBlock[table] = block
-		case afterKey && inst&0x1ff == blockFields: // the compiler stores the last block again, from registers that may have changed
-			p.Code[pc] = uint32(lua.OP_NOP) << 26
-			p.Code[pc+1] = uint32(lua.OP_NOP) << 26
+			lastBlock[table] = uint32(block)
+		case afterKey && inst.B() == blockFields: // the compiler stores the last block again, from registers that may have changed
+			p.Code[pc] = uint32(vm.NewInstruction(lua.OP_NOP, 0, 0))
+			p.Code[pc+1] = uint32(vm.NewInstruction(lua.OP_NOP, 0, 0))
 		default:
 			lastBlock[table]++
 			p.Code[pc+1] = lastBlock[table]

@@ -6,6 +6,8 @@ import (
 
 	lua "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
 // Literals are strings and numbers that are hidden from the compiler. In place of each literal, the compiler sees the same global variable,
@@ -56,10 +58,11 @@ func (l Literals) Line(line int) int {
 // Restore puts the literals into a compiled function, but not into the functions inside it.
 func (l Literals) Restore(p *lua.FunctionProto) error {
 	indexes := map[lua.LValue]int{}
-	for pc, inst := range p.Code {
+	for pc, word := range p.Code {
+		inst := vm.Instruction(word)
 		line := p.DbgSourcePositions[pc]
 		p.DbgSourcePositions[pc] = l.Line(line)
-		if line < firstLine || opcode(inst) != lua.OP_GETGLOBAL {
+		if line < firstLine || inst.Op() != lua.OP_GETGLOBAL {
 			continue
 		}
 		value := l[line-firstLine].value
@@ -72,7 +75,7 @@ func (l Literals) Restore(p *lua.FunctionProto) error {
 			indexes[value] = index
 			p.Constants = append(p.Constants, value)
 		}
-		p.Code[pc] = uint32(lua.OP_LOADK)<<26 | registerOf(inst)<<18 | uint32(index)
+		p.Code[pc] = uint32(vm.NewInstruction(lua.OP_LOADK, inst.A(), index))
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (s *scanner) newFunction(n *node, code *lua.FunctionProto, upvalues []symbo
 
 func (f *functionScanner) instruction(pc int) vm.Instruction {
 	if pc >= len(f.code.Code) {
-		return vm.Instruction(lua.OP_NOP) << 26
+		return vm.NewInstruction(lua.OP_NOP, 0, 0)
 	}
 	return vm.Instruction(f.code.Code[pc])
 }

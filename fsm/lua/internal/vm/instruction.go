@@ -12,6 +12,12 @@ const MaxRegisters = 256
 // An Instruction is a word of compiled code.
 type Instruction uint32
 
+// NewInstruction returns the instruction with an opcode and the operands A and Bx.
+func NewInstruction(op, a, bx int) Instruction { return Instruction(op<<26 | a<<18 | bx) }
+
+// Running returns the instruction that a call of a Lua function is executing. The call must have begun.
+func (f *Frame) Running() Instruction { return Instruction(f.Function.Proto.Code[f.PC-1]) }
+
 // Op returns the opcode.
 func (i Instruction) Op() int { return int(i >> 26) }
 

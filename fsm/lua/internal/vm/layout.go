@@ -125,8 +125,8 @@ var instructions [lua.OP_NOP + 1]func(L *lua.LState, inst uint32, base *Frame) i
 
 // Execute lets gopher-lua execute an instruction of the current call, whose PC already points past it. It reports whether the
 // main loop must end, because baseFrame has returned or the thread has yielded.
-func Execute(L *lua.LState, inst uint32, baseFrame *Frame) bool {
-	return instructions[inst>>26](L, inst, baseFrame) == 1
+func Execute(L *lua.LState, inst Instruction, baseFrame *Frame) bool {
+	return instructions[inst.Op()](L, uint32(inst), baseFrame) == 1
 }
 
 // Store sets the value at an index of the registry, which it enlarges if necessary.

@@ -22,26 +22,26 @@ func (s *State) RunSimple(limit int64, numbers *Numbers) int64 {
 	left := limit
 loop:
 	for ; left > 0; left-- {
-		inst := p.Code[pc]
-		op, a := int(inst>>26), int(inst>>18&0xff)
+		inst := Instruction(p.Code[pc])
+		op, a := inst.Op(), inst.A()
 		if a+3 >= len(regs) { // the registry may have to grow
 			break
 		}
 		var v lua.LValue // the result, to be stored in register a
 		switch op {
 		case lua.OP_MOVE:
-			v = regs[inst&0x1ff]
+			v = regs[inst.B()]
 		case lua.OP_LOADK:
-			v = p.Constants[inst&0x3ffff]
+			v = p.Constants[inst.Bx()]
 		case lua.OP_GETUPVAL:
-			v = f.Function.Upvalues[inst&0x1ff].Value()
+			v = f.Function.Upvalues[inst.B()].Value()
 		case lua.OP_GETGLOBAL:
-			v = global(f.Function.Env, p.Constants[inst&0x3ffff])
+			v = global(f.Function.Env, p.Constants[inst.Bx()])
 		case lua.OP_GETTABLE, lua.OP_GETTABLEKS:
-			v = element(op, regs[inst&0x1ff], operand(p, regs, inst>>9))
+			v = element(op, regs[inst.B()], operand(p, regs, inst.C()))
 		case lua.OP_ADD, lua.OP_SUB, lua.OP_MUL, lua.OP_DIV, lua.OP_MOD:
-			x, ok1 := operand(p, regs, inst).(lua.LNumber)
-			y, ok2 := operand(p, regs, inst>>9).(lua.LNumber)
+			x, ok1 := operand(p, regs, inst.B()).(lua.LNumber)
+			y, ok2 := operand(p, regs, inst.C()).(lua.LNumber)
 			if op == lua.OP_MOD {
 				x = lua.LNumber(modulo(float64(x), float64(y)))
 			}
@@ -49,10 +49,10 @@ loop:
 				v = numbers.Value(z + 0) // -0 becomes 0, as in gopher-lua
 			}
 		case lua.OP_JMP:
-			pc += 1 + int(inst&0x3ffff) - jumpBias
+			pc += 1 + inst.Jump()
 			continue
 		case lua.OP_EQ, lua.OP_LT, lua.OP_LE:
-			holds, ok := compare(op, operand(p, regs, inst), operand(p, regs, inst>>9))
+			holds, ok := compare(op, operand(p, regs, inst.B()), operand(p, regs, inst.C()))
 			if !ok {
 				break loop
 			}
@@ -63,7 +63,7 @@ loop:
 			continue
 		case lua.OP_TEST:
 			pc++
-			if isTrue(regs[a]) == (inst>>9&0x1ff == 0) { // the value differs from operand C, so skip the jump that follows
+			if isTrue(regs[a]) == (inst.C() == 0) { // the value differs from operand C, so skip the jump that follows
 				pc++
 			}
 			continue
@@ -76,7 +76,7 @@ loop:
 				v = numbers.Value(i + 0)
 				regs[a] = v
 				a += 3
-				pc = pc + int(inst&0x3ffff) - jumpBias
+				pc = pc + inst.Jump()
 			}
 		}
 		if v == nil {
@@ -93,12 +93,12 @@ loop:
 	return limit - left
 }
 
-// operand returns the register whose number is in the low eight bits of n or, if the ninth bit is set, the constant with that number.
-func operand(p *lua.FunctionProto, regs []lua.LValue, n uint32) lua.LValue {
-	if n&0x100 != 0 {
-		return p.Constants[n&0xff]
+// operand returns the value of the register or constant that an operand names.
+func operand(p *lua.FunctionProto, regs []lua.LValue, n int) lua.LValue {
+	if n >= MaxRegisters {
+		return p.Constants[n-MaxRegisters]
 	}
-	return regs[n&0xff]
+	return regs[n]
 }
 
 func isTrue(v lua.LValue) bool {
