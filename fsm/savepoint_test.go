@@ -41,6 +41,12 @@ func newLimitedLog(t *testing.T) *machinetest.Log {
 
 func TestWhichErrorsRollBack(t *testing.T) {
 	t.Parallel()
+	ofServer := &command.Spec{Name: "slowlog", Group: "server", Summary: "Stand in for the server", Since: "1.0.0", Complexity: "O(1)",
+		Handler: func() {}}
+	callable, err := command.NewTable(append(fsm.Commands(), ofServer)...)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct{ code, reply, kept string }{
 		{"while true do end", "lua-max-steps", "0"},
 		{"pcall(function() while true do end end)", "lua-max-steps", "0"},
@@ -51,12 +57,22 @@ func TestWhichErrorsRollBack(t *testing.T) {
 		{"redis.call('SADD', 's', 1) redis.pcall('SRANDMEMBER', 's', -2e7)", "the limit is", "0"},
 		{"redis.pcall('CMS.INITBYDIM', 'b', 2^31, 9)", "Insufficient memory", "0"},
 		{"redis.pcall('FT.DICTADD', 'words', string.rep('x', 9999))", "at most", "0"},
+		{"redis.call('TS.CREATE', 't', 'RETENSION', 1)", "unknown argument", "0"},
+		{"redis.call('TS.CREATE', 't', 'LABELS', 'a', 'b', 'RETENTION', 1)", "before LABELS", "0"},
+		{`redis.call('JSON.SET', 'j', '$', '["x"]') redis.call('JSON.DEL', 'j', [[$[?@=~'\\pL'] ]])`, "not supported", "0"},
+		{"redis.call('OBJECT', 'IDLETIME', 'a')", "not allowed from script", "0"},
+		{"redis.call('SLOWLOG')", "not allowed from script", "0"},
+		{"return redis.pcall('SLOWLOG')", "not allowed from script", "0"},
+		{"return redis.pcall('SLOWLOG')[1] + 1", "script", "0"},
+		{"redis.pcall('SLOWLOG') return 'handled'", "handled", "1"},
+		{"redis.call('EVAL', 'return 1', 0)", "not allowed from script", "1"},
 		{"error('mine')", "mine", "1"},
 		{"redis.call('LPUSH', 'a', 1)", "WRONGTYPE", "1"},
 		{"return redis.pcall('SETRANGE', 'a', 2^29, 'x')", "proto-max-bulk-len", "1"},
 		{"return redis.error_reply('ERR Script stopped: it has executed lua-max-steps instructions')", "lua-max-steps", "1"},
 	} {
 		l := machinetest.NewLatestLog(t)
+		l.M.SetCommandTable(callable)
 		l.LimitWork(100_000)
 		script := scriptItem("redis.call('SET', 'a', 1) " + c.code)
 		l.Expect(c.reply, script)
@@ -160,6 +176,32 @@ func TestRollbackForKeyOfAnotherGroup(t *testing.T) {
 	machinetest.MoveSlots(l, machinetest.NewDataLog(l, 1), machinetest.SlotsOf("away"))
 	l.Expect("non local key", scriptItem("redis.call('SET', KEYS[1], 1) redis.pcall('SET', 'away', 1)", "a"))
 	l.Says(":0", "EXISTS a")
+}
+
+// These commands succeed on a single Redis server.
+func TestRollbackForRules(t *testing.T) {
+	t.Parallel()
+	root := machinetest.NewLatestLog(t)
+	l := machinetest.NewDataLog(root, 1)
+	machinetest.MoveSlots(root, l, machinetest.SlotsOf("t", "other", "free", "renamed", "done"))
+	for _, line := range []string{
+		"TS.CREATE other", "TS.CREATE {t}old", "TS.CREATE {t}sums", "TS.CREATERULE {t}old {t}sums AGGREGATION sum 1000", "TS.ADD {t}old 5 1",
+		"DEL {t}old", "TS.CREATE {t}new", "TS.CREATERULE {t}new {t}sums AGGREGATION sum 1000", "TS.ADD {t}new 10 1", "TS.CREATE free",
+	} {
+		l.Says("", line)
+	}
+	for line, reason := range map[string]string{
+		"TS.ADD {t}new 3 1":                           "no longer has all samples",
+		"TS.MADD {t}new 20 1 {t}new 3 1":              "no longer has all samples",
+		"TS.CREATERULE other free AGGREGATION sum 10": "CROSSSLOT",
+		"RENAME {t}sums renamed":                      "CROSSSLOT",
+	} {
+		got := machinetest.Replies(l, [][]byte{asTransaction(0, commandsOf("INCR done", line))})
+		if !strings.HasPrefix(got, "-EXECABORT") || !strings.Contains(got, reason) {
+			t.Errorf("a transaction with %s answers %s", line, got)
+		}
+		l.Says(":0", "DEL done")
+	}
 }
 
 // The target of a move must get exactly the changes that were committed.

@@ -109,6 +109,7 @@ type run struct {
 	halted           haltReason
 	neededBytes      int64  // if halted is tooLarge
 	limitError       string // see LimitError
+	failed           bool   // see Failed
 	panicked         any    // the Host's panic, if halted is broken
 	rejection        string // the error, if halted is stateful
 
@@ -278,6 +279,7 @@ func (e *Engine) invoke(fn *lua.LFunction, args ...lua.LValue) *lua.ApiError {
 // answer writes the reply after invoke has returned.
 func (e *Engine) answer(failed *lua.ApiError, name string, out reply.Sink) Outcome {
 	L := e.main
+	e.failed = failed != nil
 	switch {
 	case e.halted == abandoned:
 		return Abandoned

@@ -15,6 +15,9 @@ func (e OverLimit) Unwrap() error { return e.Err }
 // run's reply, it does not say where the script was stopped.
 func (e *Engine) LimitError() string { return e.limitError }
 
+// Failed reports whether the last script that has run has raised or returned an error.
+func (e *Engine) Failed() bool { return e.failed }
+
 // noteLimitError sets the result of LimitError. It needs the Host, so it must be called before the run ends.
 func (e *Engine) noteLimitError() {
 	e.limitError = ""

@@ -144,6 +144,7 @@ func (e *Engine) writeValue(v lua.LValue, depth int, out reply.Sink) {
 func (e *Engine) writeTable(t *lua.LTable, depth int, out reply.Sink) {
 	if text, ok := vm.Field(t, "err").(lua.LString); ok {
 		if depth == 0 {
+			e.failed = true
 			e.reportRepeated(t, string(text))
 		}
 		out.Error(string(text))

@@ -19,11 +19,12 @@ type Host struct {
 	db     int              // the selected database
 	answer lua.CommandReply // receives the reply of the command that the script is calling
 
-	readOnly bool              // the script must not write
-	shortage headroom.Shortage // what the leader is short of; if set, the first write must not be a DenyOOM command
-	wrote    bool              // the script has called a command that writes
-	room     int64             // bytes that the leader's limit leaves for the script, if that is less than lua-max-memory; otherwise 0
-	lateness machine.Lateness  // of a script that only reads
+	readOnly  bool              // the script must not write
+	shortage  headroom.Shortage // what the leader is short of; if set, the first write must not be a DenyOOM command
+	wrote     bool              // the script has called a command that writes
+	askedNode bool              // the script has called a command about the node, which only Redis' scripts can run
+	room      int64             // bytes that the leader's limit leaves for the script, if that is less than lua-max-memory; otherwise 0
+	lateness  machine.Lateness  // of a script that only reads
 
 	time      int64 // what TIME returns, in µs since the epoch; 0 until the script has asked
 	lacksTime bool  // the script has called TIME, but must get its time from the log
@@ -178,6 +179,9 @@ func (h *Host) execute(spec *command.Spec, args [][]byte, out lua.CommandReply) 
 		do(h, ctx)
 	} else {
 		out.Error(call.ErrScriptForbidden)
+	}
+	if out.Failed() == call.ErrScriptForbidden && !spec.Is(command.NoScript) {
+		h.askedNode = true
 	}
 	ctx.Finish()
 	if h.ctx.Bounded() {

@@ -3,6 +3,7 @@ package scripting
 import (
 	"errors"
 
+	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/scripts"
@@ -66,6 +67,9 @@ func (h *Host) noteLimit(engine *lua.Engine, outcome lua.Outcome) lua.Outcome {
 		return lua.Replied
 	}
 	m.ExceedLimit(engine.LimitError())
+	if h.askedNode && engine.Failed() { // a script may catch this error, because scripts use it to find out what a server supports
+		m.ExceedLimit(call.ErrScriptForbidden)
+	}
 	return outcome
 }
 

@@ -3,6 +3,7 @@ package json
 import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 )
 
 // Redis' errors, spelled exactly as in Redis. Some do not begin with an error code such as ERR.
@@ -46,5 +47,14 @@ const (
 	errLongReply document.Error = "ERR the reply would be longer than 512 MB"
 	errBSON      document.Error = "ERR FORMAT BSON is not supported"
 )
+
+// refuse answers with an error. One that Redis does not have rolls back the script or transaction.
+func refuse(ctx *call.Context, err error) {
+	text := err.Error()
+	ctx.Fail(text, string(errTooLarge), string(errLongReply), string(errBSON))
+	if jsonpath.IsUnsupported(text) {
+		ctx.ExceedLimit(text)
+	}
+}
 
 func errArity(ctx *call.Context) error { return document.Error(call.ErrArity(ctx.Name())) }

@@ -54,7 +54,7 @@ const (
 func handler(run func(*call.Context) error) call.Handler {
 	return func(ctx *call.Context) {
 		if err := run(ctx); err != nil {
-			ctx.Fail(err.Error(), string(errTooLarge), string(errLongReply))
+			refuse(ctx, err)
 		}
 	}
 }

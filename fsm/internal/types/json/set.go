@@ -220,7 +220,7 @@ func divideMSet(args [][]byte) command.Division {
 func decideMSet(ctx *call.Context) int {
 	failed, err := new(batch).prepare(ctx)
 	if err != nil {
-		ctx.Fail(err.Error(), string(errTooLarge))
+		refuse(ctx, err)
 	}
 	return failed
 }

@@ -160,7 +160,7 @@ func restoreCommand(ctx *call.Context) {
 		problem = errLinkSlots
 	}
 	if problem != "" {
-		ctx.Out.Error(problem)
+		ctx.Fail(problem, errLinkSlots, errUnsupportedData)
 		return
 	}
 	ctx.Out.Status("OK")
@@ -290,5 +290,5 @@ func payloadProblem(ctx *call.Context, err error) string {
 	if ctx.State.Level < call.LevelMigration || !errors.As(err, &unsupported) {
 		return errBadData
 	}
-	return errBadData + ": redraft has no place for " + unsupported.What
+	return errUnsupportedData + unsupported.What
 }

@@ -25,6 +25,8 @@ const (
 	errFreq     = "ERR Invalid FREQ value, must be >= 0 and <= 255"
 	errPayload  = "ERR DUMP payload version or checksum are wrong"
 	errBadData  = "ERR Bad data format"
+
+	errUnsupportedData = errBadData + ": redraft has no place for "
 )
 
 // errSortElements returns the error for a SORT whose result of n elements would exceed maxSortElements. Redis has no such error.

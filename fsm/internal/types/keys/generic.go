@@ -346,7 +346,7 @@ func answerScriptAboutUse(ctx *call.Context) {
 		ctx.Out.Int(0)
 		return
 	}
-	ctx.Out.Error(errUseInScript)
+	ctx.OverLimit(errUseInScript)
 }
 
 // spendCopy counts the work of copying the value at ref.

@@ -22,7 +22,7 @@ func linkedKeys(ctx *call.Context, ref keyspace.Ref, from, to []byte) (others []
 			continue
 		}
 		if !ctx.MayLink(to, []byte(other)) {
-			ctx.Out.Error(errLinkSlots)
+			ctx.OverLimit(errLinkSlots)
 			return nil, false
 		}
 		end, _ := ctx.DB.Find([]byte(other))

@@ -123,7 +123,7 @@ func maddCommand(ctx *call.Context) {
 	ctx.Out.Array(len(outcomes))
 	for _, o := range outcomes {
 		if o.problem != "" {
-			ctx.Out.Error(o.problem)
+			refuse(ctx, o.problem)
 		} else {
 			ctx.Out.Int(o.time)
 		}

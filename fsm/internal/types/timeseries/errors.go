@@ -96,21 +96,23 @@ const (
 	errRemoved    = "ERR TSDB: the series no longer has all samples of that time, so a compaction rule could not update its result. " +
 		"Correct the destination instead"
 	errFixedEncoding = "ERR TSDB: the ENCODING of an existing series cannot be changed"
+	errUnknown       = "ERR TSDB: unknown argument "
+	errOption        = "ERR TSDB: the option "
 )
 
 func errUnknownOption(word []byte) string {
 	const maxQuoted = 64
-	return "ERR TSDB: unknown argument " + strconv.QuoteToASCII(string(word[:min(len(word), maxQuoted)]))
+	return errUnknown + strconv.QuoteToASCII(string(word[:min(len(word), maxQuoted)]))
 }
 
-func errMisplacedOption(name string) string { return "ERR TSDB: " + name + " must come before LABELS" }
+func errMisplacedOption(name string) string { return errOption + name + " must come before LABELS" }
 
-func errRepeatedOption(name string) string { return "ERR TSDB: " + name + " is given more than once" }
+func errRepeatedOption(name string) string { return errOption + name + " is given more than once" }
 
-// refuse answers with an error.
+// refuse answers with an error. One that a single Redis server would not give rolls back the script or transaction.
 func refuse(ctx *call.Context, problem string) {
 	if problem == errArity {
 		problem = call.ErrArity(ctx.Name())
 	}
-	ctx.Fail(problem, errManyLabels, errManyRules, errManyEmpty)
+	ctx.Fail(problem, errManyLabels, errManyRules, errManyEmpty, errRemoved, errFixedEncoding, errUnknown, errOption, errRuleSlots)
 }
