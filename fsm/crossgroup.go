@@ -19,6 +19,8 @@ type (
 	PartHead = crossgroup.Head
 	// A PartStep describes a command that has keys in several groups.
 	PartStep = crossgroup.Step
+	// A PartOrder is what a part needs to know if its transaction may publish in several groups.
+	PartOrder = crossgroup.Order
 	// A PartWaiter is a client of this node that waits for a part of a transaction to run.
 	PartWaiter = crossgroup.Waiter
 	// A PartOutcome says what has become of a part.

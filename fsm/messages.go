@@ -11,6 +11,19 @@ import (
 // Publication is a message of PUBLISH or SPUBLISH.
 type Publication = messages.Publication
 
+// Readers says which subscribers get a Publication.
+type Readers = messages.Readers
+
+// The kinds of Readers.
+const (
+	AllReaders       = messages.AllReaders
+	ClusteredReaders = messages.ClusteredReaders // only the clients in cluster mode
+	PlainReaders     = messages.PlainReaders     // only the other clients
+)
+
+// EventReaders returns who gets the keyspace event that the Observer is being called with. Only the Observer may call it.
+func (m *Machine) EventReaders() Readers { return messages.Of(m.core()).EventReaders() }
+
 // Deliver sets the function that passes publications to this node's subscribers. The function is called under the machine's lock, in log
 // order. If it is nil, publications are dropped.
 func (m *Machine) Deliver(deliver func(p Publication) (receivers int)) {
@@ -19,9 +32,8 @@ func (m *Machine) Deliver(deliver func(p Publication) (receivers int)) {
 
 // The messages with which a group marks the place of a transaction that has logitem.Arrival.Mark.
 const (
-	MarkBegin  = messages.MarkBegin  // the transaction begins, and runs only in this group
-	MarkResume = messages.MarkResume // this group's part of the transaction begins or continues
-	MarkEnd    = messages.MarkEnd    // the next messages are not the transaction's
+	MarkBegin = messages.MarkBegin // the group's messages so far precede the transaction
+	MarkEnd   = messages.MarkEnd   // the group's next messages follow the transaction
 )
 
 // MarkChannel returns the shard channel for the marks of a transaction that has the given logitem.Arrival.Mark.
@@ -36,7 +48,8 @@ type Audience = messages.Audience
 // SetAudience sets the functions that count and disconnect subscribers.
 func (m *Machine) SetAudience(a Audience) { messages.Of(m.core()).SetAudience(a) }
 
-// OnCauses sets the function that is called, under the machine's lock, before an item that has logitem.Arrival.Causes.
+// OnCauses sets the function that is called, under the machine's lock, when the next messages must follow some entries of other groups.
+// Its argument is like logitem.Arrival.Causes.
 func (m *Machine) OnCauses(f func(causes string)) { m.core().OnCauses(f) }
 
 // A Census reports how many subscribers channels and patterns have. PUBLISH answers with these numbers in a script, and with a token.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/pubsub"
 )
@@ -101,17 +102,26 @@ func TestSubscriptionBeginsWithTransaction(t *testing.T) {
 	}
 }
 
-// publishAround makes other clients publish "early" and "late" to the channel c, in the same entry as each transaction.
+// publishAround makes other clients publish "early" and "late" to the channel c, in the same entry as each transaction. If that has
+// parts, "early" precedes each of them, and "late" waits for its turn behind the part with the commands, in group 1.
 func (c *testCluster) publishAround() {
 	item := func(message string) []byte {
 		return logitem.Append(nil, 0, [][]byte{[]byte("publish"), []byte("c"), []byte(message)})
 	}
 	c.set(func(f *faults) {
 		f.surround = func(items [][]byte) (before, after [][]byte) {
-			if !bytes.Contains(items[0], []byte("redraft-transaction")) {
+			has := func(text string) bool { return bytes.Contains(items[0], []byte(text)) }
+			switch {
+			case has("redraft-transaction"):
+				return [][]byte{item("early")}, [][]byte{item("late")}
+			case !has("redraft-propose-part"):
 				return nil, nil
+			case !has("set") && !has("publish"):
+				return [][]byte{item("early")}, nil
 			}
-			return [][]byte{item("early")}, [][]byte{item("late")}
+			head := fsm.PartHead{ID: fsm.TransactionID{Serial: 1, Coordinator: 7}, Groups: []int{1}, Bundle: true}
+			late := fsm.DraftPart(nil, head.Append(nil), nil, []logitem.Draft{{Args: [][]byte{[]byte("publish"), []byte("c"), []byte("late")}}})
+			return [][]byte{item("early")}, [][]byte{late.Encode()}
 		}
 	})
 }
@@ -139,6 +149,7 @@ func TestSubscriptionBeginsAtItsPlace(t *testing.T) {
 					groups, spread := startBeforeSpread(t)
 					if sharded {
 						spread()
+						deliverRootMessages(groups.srv)
 					}
 					c := groups.client
 					c.do("hello 3")
@@ -154,28 +165,43 @@ func TestSubscriptionBeginsAtItsPlace(t *testing.T) {
 	}
 }
 
-// TestSubscriptionAfterTransactionAcrossGroups: the client gets no message of its own parts, and loses none from other clients.
+// TestSubscriptionAfterTransactionAcrossGroups: the client gets no message of its own parts, and none that another group has published before
+// the transaction. It gets the later ones.
 func TestSubscriptionAfterTransactionAcrossGroups(t *testing.T) {
 	t.Parallel()
-	simulate(t, func(t testing.TB) {
-		groups := startThreeGroups(t)
-		c := groups.client
-		c.do("hello 3")
-		var once sync.Once
-		groups.onRequest(func() {
-			if groups.srv.node.Hub.Len() > 0 {
-				once.Do(func() {
-					groups.apply(0, logitem.Append(nil, 0, [][]byte{[]byte("publish"), []byte("c"), []byte("other")}))
+	const script = `eval "return redis.call('publish','c','own')" 1 `
+	for _, test := range []struct{ before, commands, want string }{
+		{"ping", script + "foo, " + script + "bar, publish c own", ":0 :0 :0"},
+		{"ping", "strlen foo", ":0"},
+		{"watch bar", "incr bar", ":1"},
+		{"watch bar foo", "publish c own", ":0"},
+		{"select 1", "incr foo, incr bar, dbsize", ":1 :1 :2"},
+	} {
+		t.Run(test.commands, func(t *testing.T) {
+			simulate(t, func(t testing.TB) {
+				groups := startThreeGroups(t)
+				deliverRootMessages(groups.srv)
+				c := groups.client
+				c.do("hello 3")
+				c.do(test.before)
+				publish := func(message string) {
+					groups.apply(0, logitem.Append(nil, 0, [][]byte{[]byte("publish"), []byte("c"), []byte(message)}))
+				}
+				var once sync.Once
+				groups.onRequest(func() {
+					if groups.srv.node.Hub.Len() > 0 {
+						once.Do(func() { publish("early") })
+					}
 				})
-			}
+				commands := append(strings.Split(test.commands, ", "), "subscribe c")
+				if got, want := c.exec(commands...), "["+test.want+" >[subscribe c :1]]"; got != want {
+					t.Fatalf("got %s, want %s", got, want)
+				}
+				publish("late")
+				c.expectReplies(">[message c late]")
+			})
 		})
-		const script = `eval "return redis.call('publish','c','own')" 1 `
-		if got, want := c.exec(script+"foo", script+"bar", "publish c own", "subscribe c"), "[:0 :0 :0 >[subscribe c :1]]"; got != want {
-			t.Fatalf("got %s, want %s", got, want)
-		}
-		c.send("ping")
-		c.expectReplies(">[message c other]", "+PONG")
-	})
+	}
 }
 
 // TestSubscriptionPrecedesWatchCheck: a transaction that only subscribes must do so before it checks the watched keys. Otherwise the client

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -171,6 +172,46 @@ func TestRelayedScriptFollowsRefusal(t *testing.T) {
 		thaw()
 		if got := request(); got != "+OK\r\n:1\r\n:2\r\n" {
 			t.Errorf("afterwards: %q", got)
+		}
+	})
+}
+
+// dyingMember is a cluster whose streams to the member break after the replies to a request, before its result.
+type dyingMember struct{ relayingTo }
+
+func (c dyingMember) DialSession(context.Context, string) (net.Conn, error) {
+	origin, member := net.Pipe()
+	go c.member.HandleSession("n2", withoutResult{member})
+	return origin, nil
+}
+
+type withoutResult struct{ net.Conn }
+
+func (c withoutResult) Write(b []byte) (int, error) {
+	replies, _, hasResult := bytes.Cut(b, []byte(">2\r\n$6\r\nresult\r\n"))
+	if !hasResult {
+		return c.Conn.Write(b)
+	}
+	n, _ := c.Conn.Write(replies)
+	_ = c.Close()
+	return n, net.ErrClosed
+}
+
+// A member dies just after it has sent a reply. Later commands must still follow the script's message and its time.
+func TestRelayedReplyHasItsPosition(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		origin, member := startRelay(t)
+		setCluster(origin.srv, dyingMember{relayingTo{origin, member.srv}})
+		origin.node.dial().do("SUBSCRIBE news")
+		origin.client.expect(`EVAL "redis.call('set',KEYS[1],1) redis.call('time') redis.call('publish','news',1) return 7" 1 foo`, ":7")
+		past, m := &origin.srv.groups.Past, member.groups[2].m
+		index, _ := m.Applied()
+		if got, want := past.Causes(func(group int) bool { return group == 2 }), binary.AppendUvarint([]byte{2}, index); got != string(want) {
+			t.Errorf("later messages follow %v, want %v", []byte(got), want)
+		}
+		if got, want := past.Time(), m.LastTime(); got != want {
+			t.Errorf("later scripts follow the time %d, want %d", got, want)
 		}
 	})
 }

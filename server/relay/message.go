@@ -85,12 +85,14 @@ type Header struct {
 	// ChecksReads asks for Result.Steady, which refers to the entry at Noted. It needs feature level 13.
 	ChecksReads bool
 	Noted       uint64
+	// Progress asks for a Part of the kind Progress before the replies. It needs feature level 13.
+	Progress bool
 }
 
 // flags returns the fields that are encoded as bits, the lowest first.
-func (h *Header) flags() [12]*bool {
+func (h *Header) flags() [13]*bool {
 	return [...]*bool{&h.NoTouch, &h.Watching, &h.Tracks, &h.Broadcast, &h.NoLoop, &h.Remember, &h.Multi, &h.Copies, &h.Confirms, &h.Imports,
-		&h.MarksScriptErrors, &h.ChecksReads}
+		&h.MarksScriptErrors, &h.ChecksReads, &h.Progress}
 }
 
 // A Request is a header and complete commands in RESP. It may have no commands.
@@ -183,6 +185,7 @@ type Result struct {
 // a client cannot forge a notice.
 const (
 	noticeResult   = ">2\r\n$6\r\nresult\r\n"      // followed by a bulk string
+	noticeProgress = ">2\r\n$8\r\nprogress\r\n"    // followed by a bulk string, like noticeResult
 	noticeChanged  = ">2\r\n$10\r\ninvalidate\r\n" // followed by an array of keys, or a null
 	noticeWaiting  = ">1\r\n$7\r\nwaiting\r\n"
 	noticeConfirm  = ">1\r\n$7\r\nconfirm\r\n"
@@ -197,7 +200,13 @@ func AppendWaiting(dst []byte) []byte { return append(dst, noticeWaiting...) }
 func AppendOverflow(dst []byte) []byte { return append(dst, noticeOverflow...) }
 
 // AppendResult appends the notice that ends the answer to a request.
-func AppendResult(dst []byte, r Result) []byte {
+func AppendResult(dst []byte, r Result) []byte { return r.append(append(dst, noticeResult...)) }
+
+// AppendProgress appends the notice that says how far the member had got when it sent the next replies.
+func AppendProgress(dst []byte, r Result) []byte { return r.append(append(dst, noticeProgress...)) }
+
+// append appends the bulk string of a result.
+func (r *Result) append(dst []byte) []byte {
 	body, flags := make([]byte, 0, 64), uint64(0)
 	if r.Dropped {
 		flags = 1
@@ -221,7 +230,7 @@ func AppendResult(dst []byte, r Result) []byte {
 	for _, ns := range r.Times {
 		body = binary.AppendUvarint(body, uint64(max(ns, 0)))
 	}
-	w := resp.Writer{Buf: append(dst, noticeResult...)}
+	w := resp.Writer{Buf: dst}
 	w.Bulk(body)
 	return w.Buf
 }

@@ -21,13 +21,14 @@ const (
 // PartKind says what a Part is.
 type PartKind byte
 
-// The answer to a request consists of Reply Parts, possibly with Waiting and Question Parts between replies, and then one Done or Failed.
+// The answer to a request consists of Reply Parts, possibly with Waiting, Question and Progress Parts between replies, and then one Done or Failed.
 const (
 	Reply    PartKind = iota // Data is a reply, or a piece of one
 	Waiting                  // the current command has begun to wait
 	Done                     // all replies have been returned; see Result
 	Failed                   // see Err
 	Question                 // a write has waited for a leader, and the member holds it back until Stream.Proceed or Stream.Close
+	Progress                 // WroteAt, Applied and LastTime of Result cover the replies up to the next Part of this kind
 )
 
 // A Part is a piece of the answer to a request.
@@ -325,12 +326,12 @@ func (s *Stream) receive(state *incoming, b []byte) error {
 // handleNotice handles a notice. Notices from later versions are ignored. The caller holds the mutex.
 func (s *Stream) handleNotice(notice []byte) error {
 	if value, ok := bytes.CutPrefix(notice, []byte(noticeResult)); ok {
-		result, err := parseResult(value)
-		if err != nil || !s.open {
-			return ErrLost
-		}
-		s.parts = append(s.parts, Part{Kind: Done, Result: result})
-	} else if value, ok := bytes.CutPrefix(notice, []byte(noticeChanged)); ok {
+		return s.addResult(Done, value)
+	}
+	if value, ok := bytes.CutPrefix(notice, []byte(noticeProgress)); ok {
+		return s.addResult(Progress, value)
+	}
+	if value, ok := bytes.CutPrefix(notice, []byte(noticeChanged)); ok {
 		s.changed(resp.DecodeCommand(value)) // anything but an array of keys gives nil, which stands for all keys
 	}
 	switch string(notice) {
@@ -348,5 +349,15 @@ func (s *Stream) handleNotice(notice []byte) error {
 	case noticeOverflow:
 		return ErrOverflow
 	}
+	return nil
+}
+
+// addResult adds a Part with the Result that a notice has. The caller holds the mutex.
+func (s *Stream) addResult(kind PartKind, bulk []byte) error {
+	result, err := parseResult(bulk)
+	if err != nil || !s.open {
+		return ErrLost
+	}
+	s.parts = append(s.parts, Part{Kind: kind, Result: result})
 	return nil
 }

@@ -3,6 +3,8 @@ package agreement
 import (
 	"bytes"
 	"iter"
+	"maps"
+	"math"
 	"slices"
 )
 
@@ -12,6 +14,10 @@ type Hold struct {
 	Use  Use
 	Keys [][]byte // sorted, without duplicates; nil for all keys of the slot
 }
+
+// Barrier takes the place of the slot in a Hold without keys that overlaps all other holds. Its transaction is then ordered with every other one
+// in the group. With Writes, it also keeps commands from changing any key.
+const Barrier = math.MaxUint16
 
 // A Use says what a transaction does with keys. The zero value means that it only reads them.
 type Use uint8
@@ -33,7 +39,7 @@ func (h *Hold) has(key []byte) bool {
 	return found
 }
 
-// overlaps reports whether two holds of the same slot have a key in common.
+// overlaps reports whether two holds have a key in common. They must be of the same slot, unless one of them is a Barrier.
 func (h *Hold) overlaps(other *Hold) bool {
 	if h.Keys == nil || other.Keys == nil {
 		return true
@@ -71,6 +77,15 @@ func (all holders) before(slot uint16, t *Transaction) []holder {
 	return line[:n]
 }
 
+// rivalSlots returns the slots whose holders may overlap a hold, in ascending order. The result may refer to room.
+func (all holders) rivalSlots(h *Hold, room *[2]uint16) []uint16 {
+	if h.Slot == Barrier {
+		return slices.Sorted(maps.Keys(all))
+	}
+	*room = [2]uint16{h.Slot, Barrier}
+	return room[:]
+}
+
 func (all holders) add(t *Transaction) {
 	for i := range t.Holds {
 		h := &t.Holds[i]
@@ -100,17 +115,22 @@ func (all holders) remove(t *Transaction) {
 // or through others.
 func (all holders) predecessors(t *Transaction) iter.Seq[*Transaction] {
 	return func(yield func(*Transaction) bool) {
+		var room [2]uint16
 		for i := range t.Holds {
 			own := &t.Holds[i]
-			for _, earlier := range slices.Backward(all.before(own.Slot, t)) {
-				if !earlier.overlaps(own) {
-					continue
-				}
-				if !yield(earlier.by) {
-					return
-				}
-				if earlier.covers(own) {
-					break
+			for _, slot := range all.rivalSlots(own, &room) {
+				line := all.before(slot, t)
+				for at := len(line) - 1; at >= 0; at-- { // slices.Backward would allocate here
+					earlier := line[at]
+					if !earlier.overlaps(own) {
+						continue
+					}
+					if !yield(earlier.by) {
+						return
+					}
+					if earlier.covers(own) {
+						break
+					}
 				}
 			}
 		}
@@ -151,11 +171,17 @@ func (all holders) awaitsWriter(t *Transaction) bool {
 // HoldsKey reports whether a pending transaction keeps a command from using a key: from changing it if write is set, and otherwise from
 // reading it.
 func (q *Queue) HoldsKey(slot uint16, key []byte, write bool) bool {
-	return slices.ContainsFunc(q.holders[slot], func(h holder) bool { return (write || h.Use&Writes != 0) && h.has(key) })
+	holds := func(h holder) bool { return (write || h.Use&Writes != 0) && h.has(key) }
+	return slices.ContainsFunc(q.holders[slot], holds) || (write && q.barsWrites())
+}
+
+// barsWrites reports whether a pending transaction holds a Barrier with Writes.
+func (q *Queue) barsWrites() bool {
+	return slices.ContainsFunc(q.holders[Barrier], func(h holder) bool { return h.Use&Writes != 0 })
 }
 
 // HoldsSlot reports whether a pending transaction holds any key of a slot, for any use.
-func (q *Queue) HoldsSlot(slot uint16) bool { return len(q.holders[slot]) > 0 }
+func (q *Queue) HoldsSlot(slot uint16) bool { return len(q.holders[slot]) > 0 || q.barsWrites() }
 
 // Holders yields the pending transactions that hold a key, in order, each with its use of the key.
 func (q *Queue) Holders(slot uint16, key []byte) iter.Seq2[*Transaction, Use] {

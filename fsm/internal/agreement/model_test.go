@@ -30,6 +30,7 @@ type operation struct {
 	reads           string // an operation with these keys has no others, and does not use the log
 	exchanges       bool   // the first group needs data from the others, and then sends each of them data
 	fastClock       bool   // its coordinator's clock is far ahead
+	barrier         bool   // its parts hold a Barrier instead of the keys that they write
 }
 
 func (o *operation) keys() string { return o.writes + o.watches + o.reads }
@@ -230,7 +231,7 @@ func (s *step) arrive(i, group int) {
 	p.unsent &^= 1 << group
 	s.entry(group, func(q *Queue) {
 		part := s.part(i)
-		held := slices.ContainsFunc(part.Holds, func(h Hold) bool { return q.HoldsKey(h.Slot, h.Keys[0], h.Use&Writes != 0) })
+		held := slices.ContainsFunc(part.Holds, func(h Hold) bool { return o.barrier || q.HoldsKey(h.Slot, h.Keys[0], h.Use&Writes != 0) })
 		switch {
 		case o.reads != "":
 			p.void = p.void || held || !s.owns(i) || (!s.unchanged(i) && s.flaw != uncheckedReads)
@@ -252,6 +253,10 @@ func (s *step) part(i int) Part {
 		if s.progress[i].groups&(1<<group) != 0 {
 			part.Groups = append(part.Groups, group)
 		}
+	}
+	if o.barrier {
+		part.Holds = []Hold{{Slot: Barrier, Use: Writes}}
+		return part
 	}
 	for _, key := range slices.Compact(slices.Sorted(slices.Values(s.keysIn(i, o.keys())))) {
 		h := Hold{Slot: uint16(key - '0'), Keys: [][]byte{{key}}}
@@ -509,6 +514,7 @@ func scenarios() []scenario {
 	short := []scenario{
 		{name: "hot keys", layout: pair, operations: []operation{{writes: "01", fastClock: true}, {writes: "01"}, {writes: "0"}}},
 		{name: "raised timestamp", layout: pair, operations: []operation{{writes: "12", fastClock: true}, {writes: "01"}, {writes: "0"}}},
+		{name: "barrier", layout: pair, operations: []operation{{writes: "01", fastClock: true}, {writes: "01", barrier: true}, {writes: "0"}}},
 		{name: "chain", layout: chain, operations: []operation{{writes: "01"}, {writes: "12"}, {writes: "0"}, {reads: "2"}}},
 		{name: "watch", layout: pair, operations: []operation{{writes: "01"}, {watches: "0", writes: "1"}, {writes: "0"}}},
 		{name: "reads", layout: pair, operations: []operation{{writes: "01"}, {reads: "01"}, {writes: "0"}, {writes: "1"}}},

@@ -71,9 +71,12 @@ func (q *Queue) Propose(part Part, own int, now int64) (accepted bool) {
 			t.peers = append(t.peers, peer{group: group})
 		}
 	}
+	var room [2]uint16
 	for i := range part.Holds {
-		if line := q.holders[part.Holds[i].Slot]; len(line) > 0 {
-			t.timestamp = max(t.timestamp, line[len(line)-1].by.timestamp+1)
+		for _, slot := range q.holders.rivalSlots(&part.Holds[i], &room) {
+			if line := q.holders[slot]; len(line) > 0 {
+				t.timestamp = max(t.timestamp, line[len(line)-1].by.timestamp+1)
+			}
 		}
 	}
 	q.known[t.ID] = t
@@ -96,11 +99,14 @@ func (q *Queue) rejects(part *Part, mentioned *Transaction, now int64) bool {
 			return true
 		}
 	}
+	var room [2]uint16
 	for i := range part.Holds {
 		own := &part.Holds[i]
-		for _, other := range q.holders[own.Slot] {
-			if other.by.IsStuck(now) && other.overlaps(own) {
-				return true
+		for _, slot := range q.holders.rivalSlots(own, &room) {
+			for _, other := range q.holders[slot] {
+				if other.by.IsStuck(now) && other.overlaps(own) {
+					return true
+				}
 			}
 		}
 	}

@@ -132,6 +132,9 @@ func (t *Transaction) Has(group, n int) bool {
 	return len(p.inbox) >= n
 }
 
+// IsStarved reports whether HasAll or Has has asked for data that will never come. If the Host goes on waiting, the transaction is Broken.
+func (t *Transaction) IsStarved() bool { return t.starved }
+
 // Inbox returns the data that Take would return from a participant, oldest first. The caller must not change it.
 func (t *Transaction) Inbox(group int) [][]byte { return t.peer(group).inbox }
 

@@ -47,7 +47,7 @@ type Footprint struct {
 	Flushes bool // a command deletes all keys of database 0
 
 	OtherDatabases bool // a command uses a database other than 0
-	Publishes      bool // a command sends a message to a channel that has no slot
+	Publishes      bool // a command that has no slot may send a message: PUBLISH, or a script without keys
 
 	earlier *refusals  // what the current entry has refused so far; nil outside of an entry
 	nested  bool       // the commands are part of an item that has passed the check, and has begun to run
@@ -140,7 +140,9 @@ func (f *Footprint) AddCommand(spec *command.Spec, db int, args [][]byte) {
 	checksKeys := st.Holds != nil || f.Collect != nil
 	followsLinks := spec.Spread.FollowsLinks && !f.Scripted // a script has its slots already, or runs on copies of single keys
 	wholeSlots := checksKeys && (spec.Script != 0 || followsLinks || spec.DynamicKeysOption(args) != "")
+	hasKeys := false
 	spec.EachKey(args, func(key []byte, channel bool) {
+		hasKeys = true
 		switch {
 		case channel:
 			f.addChannel(key)
@@ -161,6 +163,9 @@ func (f *Footprint) AddCommand(spec *command.Spec, db int, args [][]byte) {
 	case db != 0:
 		f.OtherDatabases = true
 		f.checkOutsideSlots(state.OtherDatabases)
+	case spec.Script != 0 && write:
+		f.Publishes = f.Publishes || !hasKeys
+		f.checkOutsideSlots(state.Messages)
 	}
 	if f.earlier != nil && f.earlier.all {
 		f.Refused = true

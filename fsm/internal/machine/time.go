@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"encoding/binary"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
 	"github.com/redraftdb/redraft/fsm/internal/seeded"
@@ -61,7 +62,14 @@ func (m *Machine) arrive(item []byte) {
 	}
 }
 
-// OnCauses sets the function that is called, under the machine's lock, before an item that has logitem.Arrival.Causes.
+// FollowEntry makes the next messages of this group follow those of another group up to an index, which that group must have committed.
+func (m *Machine) FollowEntry(group int, index uint64) {
+	if m.listeners.causes != nil {
+		m.listeners.causes(string(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(group)), index)))
+	}
+}
+
+// OnCauses sets the function that is called, under the machine's lock, before an item that has logitem.Arrival.Causes, and by FollowEntry.
 func (m *Machine) OnCauses(f func(causes string)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -18,7 +18,7 @@ type Holds interface {
 // These numbers take the place of a slot, for what a transaction can hold besides keys of database 0. Each has one key, which is empty.
 const (
 	OtherDatabases = command.Slots + iota // all keys of all other databases
-	Messages                              // the order of the messages that PUBLISH sends in group 0
+	Messages                              // the order of the messages that PUBLISH and scripts send in the group
 )
 
 // IsHeld reports whether a pending transaction holds a key, for any use.

@@ -38,6 +38,7 @@ type Part struct {
 type Piece struct {
 	Command int // its index in the transaction
 	Args    [][]byte
+	Lends   bool // another group runs the command, on copies of this group's keys
 }
 
 // A route says where the replies to a command come from.
@@ -221,6 +222,26 @@ func (p *Plan) addBorrowed(i int, owners []int) {
 				step.Keys = append(step.Keys, ref.Index)
 			}
 		}
-		p.addPiece(i, group, c.Args).addStep(step)
+		part := p.addPiece(i, group, c.Args)
+		part.Pieces[len(part.Pieces)-1].Lends = at > 0
+		part.addStep(step)
+	}
+}
+
+// NumberKeys gives the steps of split commands the positions of their keys, which fsm.PartHead.Order needs.
+func (p *Plan) NumberKeys() {
+	for _, part := range p.Parts {
+		for i := range part.Steps {
+			step := &part.Steps[i]
+			if step.Kind != fsm.StepSplit {
+				continue
+			}
+			r := &p.routes[part.Pieces[step.Command].Command]
+			for position, key := range r.keys {
+				if r.parts[key.part] == part {
+					step.Keys = append(step.Keys, position)
+				}
+			}
+		}
 	}
 }

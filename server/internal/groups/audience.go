@@ -48,11 +48,12 @@ func (g *Copy) countReceivers(p fsm.Publication) (receivers int) {
 	return g.node.Hub.Receivers(g.set.audience(p, g), p, g.Budget) + g.node.Peers.Receivers(p, g.Budget, nil)
 }
 
-// dropSubscribers disconnects the subscribers, because the machine could not hold their messages. The machine calls it under its lock.
+// dropSubscribers disconnects the subscribers, because the machine could not hold their messages, or they were in a group that is lost. The
+// machine calls it under its lock.
 func (g *Copy) dropSubscribers() {
 	hub := g.node.Hub
 	if n := hub.Len(); n > 0 {
-		g.node.Log.Warn("subscribers disconnected: one script or transaction has published too much", "subscriptions", n)
+		g.node.Log.Warn("subscribers disconnected: the messages of a script or transaction are lost", "subscriptions", n)
 	}
 	hub.DisconnectAll()
 	if g.backlog != nil { // the nodes that fetch the messages then find a gap

@@ -232,18 +232,20 @@ func (s *Set) AnswerMessages(ctx context.Context, body []byte) ([]byte, error) {
 }
 
 // AwaitMessages waits until this node has delivered the messages that the data groups had committed before the call, and is sure to get
-// the next ones. If ctx ends before it is sure, its subscribers are disconnected later, because they may miss messages until then.
-func (s *Set) AwaitMessages(ctx context.Context) {
+// the next ones. If ctx ends before it is sure, its subscribers are disconnected later, because they may miss messages until then. It
+// reports whether it has caught up with all groups.
+func (s *Set) AwaitMessages(ctx context.Context) (caughtUp bool) {
 	f := &s.fetching
 	f.mu.Lock()
 	f.subscribedAt = time.Now()
 	f.mu.Unlock()
 	m := s.node.ClusterMap()
 	if len(m.Groups) == 1 || !s.fetchesMessages() {
-		return
+		return true
 	}
 	f.signal()
 	var waiting sync.WaitGroup
+	var failed atomic.Bool
 	for i := range m.Groups {
 		g := &m.Groups[i]
 		if !isFetched(m, g) {
@@ -252,10 +254,14 @@ func (s *Set) AwaitMessages(ctx context.Context) {
 		waiting.Add(1)
 		s.node.Go(func() {
 			defer waiting.Done()
-			_ = s.catchUpMessages(ctx, g.Number) // if this node has lost contact, its subscribers are disconnected in due course
+			err := s.catchUpMessages(ctx, g.Number)
+			if err != nil {
+				failed.Store(true)
+			}
 		})
 	}
 	waiting.Wait()
+	return !failed.Load()
 }
 
 // TidyMessages drops the messages that other nodes no longer need, and stops the Fetchers if the subscribers are gone. It is called every

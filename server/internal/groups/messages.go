@@ -224,6 +224,13 @@ func stayingVoters(g *clustermap.Group) []string {
 // audience returns which subscribers of this node get a message. g is this node's copy of the message's group, or nil. In cluster mode
 // clients subscribe to the keyspace events of every master, so they get only those of the groups that this node leads.
 func (s *Set) audience(p fsm.Publication, g *Copy) pubsub.Audience {
+	switch p.Readers {
+	case fsm.PlainReaders:
+		return pubsub.Plain
+	case fsm.ClusteredReaders:
+		p.Readers = fsm.AllReaders
+		return s.audience(p, g) & pubsub.Clustered
+	}
 	if !p.Event || s.node.ClusterMode == nil || !s.node.ClusterMap().IsSpread() {
 		return pubsub.Everyone
 	}
@@ -289,7 +296,10 @@ func (g *Copy) observeEvents() {
 		f, _ := fsm.ParseEvents(value) // both values have been validated
 		g.publishesWrites.Store(selectsWrites(f))
 		g.Machine.ObserveReads(g.missObserver(f))
-		return pubsub.Observer(f, g.wantsEvents, func(p fsm.Publication) { g.publish(p) })
+		return pubsub.Observer(f, g.wantsEvents, func(p fsm.Publication) {
+			p.Readers = g.Machine.EventReaders()
+			g.publish(p)
+		})
 	})
 }
 

@@ -45,6 +45,7 @@ func (s *stream) adopt(g *groups.Copy, h *relay.Header) {
 		s.release = context.AfterFunc(g.Ctx, func() { s.node.Go(s.endSoon) })
 	}
 	s.confirms = h.Confirms
+	s.reportsProgress = h.Progress
 	s.result = relay.Result{Times: s.result.Times[:0]}
 	c.Addr = h.Addr
 	c.Options = router.Options{Level: h.Level, NoTouch: h.NoTouch, Imports: h.Imports, MarksScriptErrors: h.MarksScriptErrors}

@@ -233,13 +233,20 @@ func (s *stream) Answered(calls []router.Call) {
 	}
 }
 
+// describeProgress sets the fields of r that say how far the commands have got in the group's log, and in time.
+func (s *stream) describeProgress(r *relay.Result) {
+	g, set := s.copy, s.host.cfg.Groups
+	r.WroteAt = s.client.WroteAt(g.Number)
+	r.Applied, _ = g.Machine.Applied()
+	set.NoteTime(g.Machine.LastTime())
+	r.LastTime = set.Past.Time()
+}
+
 func (s *stream) completeResult(h *relay.Header) {
 	r, g := &s.result, s.copy
-	r.WroteAt = s.client.WroteAt(g.Number)
+	s.describeProgress(r)
 	r.Dropped = g.Ctx.Err() != nil
 	r.Delayed = s.client.Delays.Total > 0
-	r.Applied, _ = g.Machine.Applied()
-	r.LastTime = s.host.cfg.Groups.Past.Time()
 	if s.read != nil {
 		r.Steady, _ = s.read.Unchanged(g.Machine, h.Noted)
 		s.read = nil

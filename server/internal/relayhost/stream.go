@@ -32,8 +32,9 @@ type stream struct {
 	copy    *groups.Copy // the copy that the last request used
 	release func() bool  // undoes the arrangement that ends the stream when copy is dropped; see adopt
 
-	confirms bool         // the origin must be asked before a delayed write of the current request is proposed
-	result   relay.Result // the result of the current request so far
+	confirms        bool         // the origin must be asked before a delayed write of the current request is proposed
+	reportsProgress bool         // see relay.Header.Progress
+	result          relay.Result // the result of the current request so far
 
 	read *router.ReadSet // what the current request has read; nil unless relay.Header.ChecksReads is set
 }
@@ -140,6 +141,12 @@ func (s *stream) Flush() {
 		s.send(relay.AppendOverflow(nil))
 		s.CutOff()
 	case len(out.Buf) > 0:
+		if s.reportsProgress { // in front of the replies, because this node may die before the origin has the result
+			var progress relay.Result
+			s.describeProgress(&progress)
+			out.Mark = 0
+			out.InsertAtMark(relay.AppendProgress(nil, progress))
+		}
 		s.send(out.Buf)
 	}
 	out.Free()

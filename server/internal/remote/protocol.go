@@ -96,6 +96,9 @@ const (
 	flagShard byte = 1 << iota
 	flagEvent
 	flagCauses // they differ from those of the previous message, and follow
+
+	readersShift = iota // the next two bits have its fsm.Readers
+	readersMask  = 3
 )
 
 // flagIf returns flag if set is true, and 0 otherwise.
@@ -113,7 +116,7 @@ func (a *answer) encode() []byte {
 	causes := ""
 	for _, m := range a.messages {
 		b = binary.AppendUvarint(b, m.Index)
-		b = append(b, flagIf(m.Shard, flagShard)|flagIf(m.Event, flagEvent)|flagIf(m.Causes != causes, flagCauses))
+		b = append(b, flagIf(m.Shard, flagShard)|flagIf(m.Event, flagEvent)|flagIf(m.Causes != causes, flagCauses)|byte(m.Readers)<<readersShift)
 		if m.Causes != causes {
 			causes = m.Causes
 			b = wire.AppendBytes(b, causes)
@@ -139,6 +142,7 @@ func parseAnswer(b []byte, group int) (a answer, err error) {
 		kind := r.Byte()
 		m.Shard = kind&flagShard != 0
 		m.Event = kind&flagEvent != 0
+		m.Readers = fsm.Readers(kind >> readersShift & readersMask)
 		if kind&flagCauses != 0 {
 			causes = string(r.Bytes())
 		}

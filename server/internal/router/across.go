@@ -51,17 +51,24 @@ func describe(calls []Call) []coordinator.Command {
 // run writes the reply to out, lets the call fail, or refuses it.
 func (x *crossing) run(out *output.Buffer) {
 	c := x.client
-	var watched []int
+	var needed []int // the groups that get a part even without a command
 	if x.watches() {
 		if !c.watchIsIntact(x.clusterMap) || c.WatchedKeyChanged() {
 			out.NullArray()
 			return
 		}
 		for _, p := range c.watch.all() {
-			watched = append(watched, p.group)
+			needed = append(needed, p.group)
 		}
 	}
-	plan, problem := coordinator.Divide(describe(x.commands), watched, func(slot int) int { return c.router.groups.GroupOf(x.clusterMap, slot) })
+	groupOf := func(slot int) int { return c.router.groups.GroupOf(x.clusterMap, slot) }
+	if x.call.subscribes() {
+		needed = append(needed, publishingGroups(x.clusterMap)...)
+		if spanOf(x.call).others {
+			groupOf = func(int) int { return core.RootGroup }
+		}
+	}
+	plan, problem := coordinator.Divide(describe(x.commands), needed, groupOf)
 	if problem != "" {
 		out.Error(problem)
 		return
@@ -90,7 +97,7 @@ func (x *crossing) run(out *output.Buffer) {
 // mayReadDirectly reports whether the commands only read, and whether the groups can tell if their keys have changed. They cannot tell that
 // for the undeclared keys of a script, and for the consumer groups of a stream.
 func (x *crossing) mayReadDirectly() bool {
-	if x.call.has(writes) || x.watches() {
+	if x.call.has(writes) || x.watches() || x.call.subscribes() {
 		return false
 	}
 	for _, part := range x.plan.Parts {
@@ -125,17 +132,19 @@ func (x *crossing) readDirectly(out *output.Buffer) (done bool) {
 func (x *crossing) loggedParts() []*part {
 	c, call := x.client, x.call
 	head := fsm.PartHead{ID: c.router.nextID(call.size), Groups: x.plan.Groups(), Grace: core.TimeFor(call.size).Milliseconds(),
-		RESP3: c.Out.RESP3(), Pops: x.pops()}
+		RESP3: c.Out.RESP3(), Pops: x.pops(), Mark: call.arrival.Mark, GetsEvents: call.has(getsEvents)}
 	head.Rehearsed = call.kind == transactionKind && call.has(writes) && c.node.Machine.HasLevel(fsm.LevelDefaults) && x.plan.MayExceedLimits()
 	if call.token != nil {
 		head.Once.Token = call.token.Token[:]
 		head.Once.Home = x.plan.Home
 		head.Once.Single = call.kind != transactionKind
 	}
+	orders := x.orderOfMessages()
 	parts := make([]*part, len(x.plan.Parts))
 	for i, p := range x.plan.Parts {
 		own := head
 		own.Steps = p.Steps
+		own.Order = orders[p.Group]
 		var receipt *receipts.Receipt
 		if own.Pops || !c.router.groups.RunsLocally(p.Group) {
 			own.Ticket, receipt = c.newTicket(p.Group, 1, false)
@@ -156,12 +165,17 @@ func (x *crossing) send(parts []*part) []*Call {
 	c := x.client
 	r := Request{client: c, rules: rules{whole: true, noRetry: true, atWatcher: x.watches()}, calls: make([]Call, 0, len(parts))}
 	scripts := findQueuedScripts(x.commands)
+	arrival := x.call.arrival
+	arrival.Mark = 0 // it is in the heads
 	for i, p := range x.plan.Parts {
 		queue := make([]Call, len(p.Pieces))
 		unsent := maps.Clone(scripts)
 		for j, piece := range p.Pieces {
 			whole := &x.commands[piece.Command]
-			queue[j] = Call{Info: whole.Info, Args: piece.Args, Remember: whole.Remember, arrival: x.call.arrival}
+			queue[j] = Call{Info: whole.Info, Args: piece.Args, Remember: whole.Remember, arrival: arrival}
+			if p.Group == core.RootGroup { // data groups have only database 0
+				queue[j].DB = whole.DB
+			}
 			if from, ok := unsent.take(whole, piece.Command); ok {
 				queue[j] = *c.asEval(&queue[j], string(x.commands[from].Args[1]))
 			}

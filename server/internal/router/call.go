@@ -85,6 +85,7 @@ const (
 	ambiguous                     // its Failure was inferred from the error text, which a script may have returned after a write
 	queues                        // it takes its turn among the transactions that span groups; see part.go
 	crosses                       // its keys are in several groups; see across.go
+	getsEvents                    // see SetMark
 )
 
 // unknownSlot is the slot of a call until it is computed, which only a sharded cluster requires.

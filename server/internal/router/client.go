@@ -62,7 +62,8 @@ type Options struct {
 // A Client is the state that the requests of one connection share. One goroutine at a time owns it. Other goroutines may only use
 // Deadline.Cancel, Outbox, Blocked, Wake, WatchedKeys and WatchedKeyChanged.
 type Client struct {
-	// OnTransactionRead, if not nil, is called under the machine's lock when a transaction without writes runs in a copy on this node.
+	// OnTransactionRead, if not nil, is called under the machine's lock when a transaction without writes runs in a copy on this node,
+	// outside the log.
 	OnTransactionRead func()
 
 	ID       uint64

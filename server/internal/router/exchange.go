@@ -35,6 +35,7 @@ type exchange struct {
 	wroteAt uint64 // index of the client's last write before the request
 
 	readsOnly bool            // the commands are safe to retry even if they have run
+	publishes bool            // the commands may have messages
 	blocking  bool            // the command may wait for data
 	blocked   *groups.Blocked // set once the command has started to wait
 	unblocked groups.Ending   // EndTimeout or EndError after CLIENT UNBLOCK
@@ -163,17 +164,15 @@ func (x *exchange) add(p relay.Part) {
 		} else {
 			x.stream.Proceed()
 		}
+	case relay.Progress:
+		x.noteProgress(&p.Result)
 	case relay.Done:
 		x.ended = true
 		x.result = p.Result
 		if p.Result.Delayed {
 			c.Delays.Add(x.began)
 		}
-		if p.Result.WroteAt > x.wroteAt {
-			c.SetWroteAt(x.group, p.Result.WroteAt)
-		}
-		c.router.groups.NoteRelayed(x.group, max(p.Result.WroteAt, p.Result.Applied))
-		c.router.groups.NoteTime(p.Result.LastTime)
+		x.noteProgress(&p.Result)
 	case relay.Failed:
 		x.ended = true
 		x.err = p.Err
@@ -184,6 +183,19 @@ func (x *exchange) add(p relay.Part) {
 				c.conn.HangUp() // some writes may not have run, and with CLIENT REPLY OFF the client would not notice
 			}
 		}
+	}
+}
+
+// noteProgress records how far the member has got, so that later commands follow those that it has answered.
+func (x *exchange) noteProgress(r *relay.Result) {
+	set, index := x.client.router.groups, max(r.WroteAt, r.Applied)
+	if r.WroteAt > x.wroteAt {
+		x.client.SetWroteAt(x.group, r.WroteAt)
+	}
+	set.NoteRelayed(x.group, index)
+	set.NoteTime(r.LastTime)
+	if x.publishes {
+		set.Past.NoteEntry(x.group, index)
 	}
 }
 

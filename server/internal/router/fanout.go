@@ -38,7 +38,7 @@ func usesAllKeys(spec *command.Spec, db int) bool {
 // needsSplit reports whether a call must go to split, which either divides it among groups or rejects it because the cluster is sharded.
 func (r *Request) needsSplit(call *Call) bool {
 	if call.kind == transactionKind {
-		return call.has(crosses) || r.client.transactionRefusal(call) != ""
+		return call.has(crosses) || r.client.needsEveryGroup(call) || r.client.transactionRefusal(call) != ""
 	}
 	return call.has(crosses) || usesAllKeys(call.Spec, call.DB) || call.gathering != nil || call.usesDocuments() ||
 		call.spreadTokenRefusal(r.client.node.Machine) != ""
@@ -66,6 +66,8 @@ func (r *Request) split(call *Call) {
 		switch spread := call.Spec.Spread; {
 		case problem != "":
 			out.Error(problem)
+		case call.subscribes():
+			c.newCrossing(call).run(out)
 		case call.has(watches): // some of its slots have just moved
 			c.watch.missed = true
 			out.Status("OK")

@@ -93,6 +93,8 @@ func (t *relayTarget) send() {
 	h.Remember = slices.ContainsFunc(t.sent, func(call *Call) bool { return call.Remember })
 	h.ChecksReads = t.batch.request.sequence.checksReads
 	h.Noted = t.batch.noted
+	t.exchange.publishes = t.batch.publishes
+	h.Progress = t.batch.publishes || slices.ContainsFunc(t.sent, func(call *Call) bool { return call.arrival.After != 0 })
 	t.exchange.send(h, t.commands)
 	t.commands = nil
 }

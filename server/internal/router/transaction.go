@@ -30,9 +30,6 @@ func NewTransaction(e *commands.Info, args [][]byte, queue []Call) Call {
 	return call
 }
 
-// SetMark makes the groups mark the place of a transaction among their messages; see logitem.Arrival.Mark.
-func (c *Call) SetMark(mark uint64) { c.arrival.Mark = mark }
-
 // Execute runs a transaction, and returns it with its result. Afterwards no keys are watched. If the slot of watched keys has moved or
 // is moving, the reply is null.
 func (c *Client) Execute(transaction Call) *Call {
@@ -66,7 +63,8 @@ func (c *Client) execute(transaction Call) *Call {
 			return &transaction
 		}
 		isWatchedGroup := func(slot int) bool { return c.router.groups.GroupOf(m, slot) == places[0].group }
-		if c.wholeSpan(&transaction).slot == command.SeveralSlots && (len(places) > 1 || !transaction.everySlot(isWatchedGroup)) {
+		crosses := c.wholeSpan(&transaction).slot == command.SeveralSlots && (len(places) > 1 || !transaction.everySlot(isWatchedGroup))
+		if crosses || c.needsEveryGroup(&transaction) {
 			return c.do(rules{}, transaction) // see needsWatchers
 		}
 	}

@@ -4,9 +4,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/pubsub"
 	"github.com/redraftdb/redraft/server/push"
@@ -17,22 +19,22 @@ import (
 //
 //  1. reserve subscribes with a second pubsub.Subscriber. All messages for the client are held back. A subscription is hidden if an earlier
 //     command of the transaction must not reach it or count it.
-//  2. The commands on data run. Their group publishes marks before and after them (fsm.MarkChannel). Hidden subscriptions get nothing in
+//  2. The commands on data run. Every group publishes marks before and after them (fsm.MarkChannel). Hidden subscriptions get nothing in
 //     between, and fsm.MarkBegin drops what the group has sent to the reservation before.
-//  3. release passes the messages on, but drops those of the reservation if the transaction has not run.
+//  3. release waits for the marks, and passes the messages on. It drops those of the reservation if the transaction has not run.
 //  4. Each SUBSCRIBE takes over from the second subscriber, and end removes what is left.
 //
-// A mark says nothing about the messages of other groups, so they are kept. So is what precedes a part of a transaction that spans groups:
-// another client may have seen the writes of one part, and published in a group whose part has yet to run.
+// If the marks do not tell which messages follow the transaction, the client is disconnected.
 type reservation struct {
 	receiver
 	standIn *pubsub.Subscriber
 	resp3   bool
+	marked  bool // the groups have been asked for marks
 
 	mu       sync.Mutex
 	held     []heldMessage
 	size     int          // of held, in bytes
-	running  map[int]bool // the groups whose next messages are the transaction's own
+	running  map[int]bool // for each group that has sent a mark: whether its next messages are the transaction's own
 	released bool
 }
 
@@ -61,7 +63,9 @@ func (s *session) reserve(t *transaction, data *router.Call) *reservation {
 		// The other nodes count this subscription. So they keep their messages for this node, even if all its other ones are hidden.
 		mark := max(1, rand.Uint64())
 		hub.Reserve(subscriber, pubsub.ShardChannel, fsm.MarkChannel(mark))
-		data.SetMark(mark)
+		getsEvents := func(p plannedSubscription) bool { return mayMatchEvent(p.kind, p.name, "") }
+		data.SetMark(mark, slices.ContainsFunc(t.reserved, getsEvents))
+		r.marked = len(data.Queue) > 0
 	}
 	for _, planned := range t.reserved {
 		s.listenForMisses(planned.kind, planned.name)
@@ -87,13 +91,10 @@ func (s *session) newReservation() *reservation {
 	return r
 }
 
-// markRead is called in place of fsm.MarkBegin when a transaction without writes runs. In a sharded cluster it does nothing, because the
-// read may be one of several parts.
+// markRead stands in for the marks when a transaction without writes runs outside the log. Then only group 0 has messages.
 func (r *reservation) markRead() {
-	if !r.s.node.ClusterMap().IsSpread() {
-		r.mark(core.RootGroup, fsm.MarkBegin)
-		r.mark(core.RootGroup, fsm.MarkEnd)
-	}
+	r.mark(core.RootGroup, fsm.MarkBegin)
+	r.mark(core.RootGroup, fsm.MarkEnd)
 }
 
 // mark handles a mark of a group.
@@ -147,10 +148,12 @@ func (r *reservation) release(ran bool) {
 	case r == nil:
 		return
 	case ran:
-		if r.s.node.ClusterMap().IsSpread() {
-			r.s.subs.published = false // awaitPublished does not notice writes to data groups
+		arrived := r.awaitMarks()
+		if !arrived || r.holdsUnplaced() {
+			r.s.node.Log.Warn("client disconnected: this node cannot tell which messages follow its transaction", "client", r.s.id)
+			r.Disconnect()
+			ran = false
 		}
-		r.s.subs.awaitPublished(r.s.host.groups) // for the marks, and because the transaction may unsubscribe again
 	default:
 		r.s.node.Hub.UnsubscribeAll(r.standIn)
 	}
@@ -163,6 +166,45 @@ func (r *reservation) release(ran bool) {
 	}
 	r.held = nil
 	r.released = true
+}
+
+// awaitMarks waits until this node has delivered the messages up to the end of a transaction that has run. That is needed even without marks,
+// because the transaction may unsubscribe again. It returns false if marks may still be missing after request-timeout.
+func (r *reservation) awaitMarks() (arrived bool) {
+	node, subs, set := r.s.node, &r.s.subs, r.s.host.groups
+	if !node.ClusterMap().IsSpread() {
+		subs.awaitPublished(set)
+		if !r.marked || r.hasEnded(core.RootGroup) {
+			return true
+		}
+	}
+	giveUpAt := time.Now().Add(node.Settings.RequestTimeout())
+	for !subs.catchUp(set) && r.marked {
+		if r.Closed() || node.Stopping.Load() || time.Now().After(giveUpAt) {
+			return false
+		}
+		groups.Sleep(node.Ctx, publishedRetry)
+	}
+	return true
+}
+
+// hasEnded reports whether a group has sent fsm.MarkEnd.
+func (r *reservation) hasEnded(group int) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	running, begun := r.running[group]
+	return begun && !running
+}
+
+// holdsUnplaced reports whether a message comes from a group in which the transaction has had no part, because that group has just got its
+// first slot, or lost its last one. If no group has sent a mark, the transaction is a retry with a token, and any place is right.
+func (r *reservation) holdsUnplaced() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.running) > 0 && slices.ContainsFunc(r.held, func(m heldMessage) bool {
+		_, hasMark := r.running[m.group]
+		return m.isLogged && !hasMark
+	})
 }
 
 // end must be called after release, when the transaction has been answered. r may be nil.

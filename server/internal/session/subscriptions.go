@@ -42,18 +42,24 @@ func (sub *subscriptions) awaitPublished(set *groups.Set) {
 	}
 	sub.published = true
 	sub.publishedAfter = wroteAt
-	set.AwaitMessages(sub.client.Deadline.Begin(publishedTimeout))
+	sub.catchUp(set) // if this node has lost contact, its subscribers are disconnected in due course
+}
+
+// catchUp waits for a limited time until this node has delivered the messages that all groups have committed. It reports whether it has.
+func (sub *subscriptions) catchUp(set *groups.Set) (done bool) {
+	hasDataGroups := set.AwaitMessages(sub.client.Deadline.Begin(publishedTimeout))
 	sub.client.Deadline.End()
 	ctx := sub.client.Deadline.Begin(min(publishedTimeout, sub.node.Settings.RequestTimeout()))
 	defer sub.client.Deadline.End()
 	for sub.node.Cluster().WaitLinearizable(ctx, core.RootGroup, false) != nil {
 		select {
 		case <-ctx.Done():
-			return
+			return false
 		case <-time.After(publishedRetry):
 		}
 	}
 	set.AwaitHeldMessages(ctx)
+	return hasDataGroups && ctx.Err() == nil
 }
 
 // subscriptionsTimeout is the longest that a client waits for the other nodes to learn of its subscriptions.

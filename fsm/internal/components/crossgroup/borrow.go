@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/components/messages"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/keyspace"
@@ -59,7 +60,7 @@ func (r *runner) runOnCopies(loans []loan, out reply.Sink) [][]byte {
 	}
 	defer r.emptyScratch()
 	spec, _, _ := commandIn(m, item)
-	trial := newTrial(spec, loans)
+	trial := newTrial(spec, loans, messages.Of(m))
 	answer := reply.Discard
 	held := &heldReply{client: machine.ClientOf(out)}
 	if out != reply.Discard {
@@ -144,7 +145,9 @@ func (r *runner) applyChanges(changes []byte) {
 	before := r.machine.State().DataBytes()
 	r.machine.Quietly(func() { r.applyAll(items) })
 	r.countOverdraft(before)
-	for in.Len() > 0 {
-		r.ctx.Host.Event(call.EventClass(in.Byte()), string(in.Bytes()), 0, in.Bytes())
-	}
+	messages.Of(r.machine).Repeat(func() {
+		for in.Len() > 0 {
+			r.ctx.Host.Event(call.EventClass(in.Byte()), string(in.Bytes()), 0, in.Bytes())
+		}
+	})
 }

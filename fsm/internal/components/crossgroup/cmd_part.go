@@ -72,7 +72,7 @@ func (p *parsed) isAlone() bool { return len(p.head.Groups) == 1 }
 
 // level returns the feature level that the part needs.
 func (p *parsed) level() uint64 {
-	if p.head.Bundle || p.head.Slots != nil || p.head.Rehearsed {
+	if p.head.Bundle || p.head.Slots != nil || p.head.Rehearsed || p.head.Mark != 0 || p.head.Order != nil {
 		return call.LevelDefaults
 	}
 	return call.LevelProduction
@@ -89,7 +89,7 @@ func checkPart(m *machine.Machine, args [][]byte) error {
 // check returns an error unless the part can run in a group.
 func (p *parsed) check(m *machine.Machine, group int) error {
 	h := &p.head
-	if !slices.Contains(h.Groups, group) || (h.Slots != nil && len(p.commands) != 1) {
+	if !slices.Contains(h.Groups, group) || (h.Slots != nil && len(p.commands) != 1) || !p.hasValidOrder(group) {
 		return agreement.ErrFormat
 	}
 	if len(h.Once.Token) > 0 {
@@ -276,10 +276,14 @@ func (p *parsed) holds(m *machine.Machine) (holds []agreement.Hold, served bool)
 		return nil, false
 	}
 	holds = holdsFor(uses)
+	if p.head.Mark != 0 {
+		return append(holds, p.holdsOfSubscriber()...), true
+	}
 	if f.OtherDatabases && st.Level >= call.LevelDefaults {
 		holds = append(holds, p.holdOutsideSlots(state.OtherDatabases))
 	}
-	if f.Publishes && m.Group() == 0 && p.isIndependent() && st.Level >= call.LevelDefaults {
+	// In a data group, only a transaction that subscribes holds the messages. Any other hold is enough to wait for that.
+	if f.Publishes && (m.Group() == 0 || len(holds) == 0) && p.isIndependent() && st.Level >= call.LevelDefaults {
 		holds = append(holds, p.holdOutsideSlots(state.Messages))
 	}
 	return holds, true

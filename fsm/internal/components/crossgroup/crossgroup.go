@@ -9,8 +9,8 @@
 //  4. The node that has the Waiter passes the replies on. The other nodes discard them, unless the part has a ticket (ticket.go).
 //
 // A part that is alone, without other participants, is how ordinary items wait for a held key. Parts also carry the commands
-// of a pipeline (bundle.go), and commands on all keys (allkeys.go, indexes.go). cut.go and settle.go are for backups,
-// and history.go and salvage.go for groups that have lost data.
+// of a pipeline (bundle.go), and commands on all keys (allkeys.go, indexes.go). publish.go and subscribe.go order a transaction among
+// messages. cut.go and settle.go are for backups, and history.go and salvage.go for groups that have lost data.
 package crossgroup
 
 import (

@@ -2,6 +2,7 @@ package crossgroup
 
 import (
 	"cmp"
+	"encoding/binary"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/agreement"
@@ -23,10 +24,13 @@ type Head struct {
 
 	// The remaining fields need call.LevelDefaults.
 
-	Bundle    bool       // the commands are those of a pipeline (bundle.go)
-	Publishes bool       // with Bundle: the part of group 0 has PUBLISH
-	Slots     *slots.Set // if not nil, the only command uses all keys, and the group must own exactly these slots (allkeys.go)
-	Rehearsed bool       // the groups first find out whether a limit would stop the transaction (rehearsal.go)
+	Bundle     bool       // the commands are those of a pipeline (bundle.go)
+	Publishes  bool       // with Bundle: the part of group 0 has PUBLISH
+	Slots      *slots.Set // if not nil, the only command uses all keys, and the group must own exactly these slots (allkeys.go)
+	Rehearsed  bool       // the groups first find out whether a limit would stop the transaction (rehearsal.go)
+	Mark       uint64     // if not 0, the transaction subscribes (subscribe.go). It is like logitem.Arrival.Mark
+	GetsEvents bool       // with Mark: the subscription may get keyspace events
+	Order      *Order     // if not nil, the part may publish, and so may others (publish.go)
 }
 
 // The bits of the number that says what kind of part a head describes.
@@ -36,12 +40,14 @@ const (
 	kindPublishes
 	kindAllKeys
 	kindRehearsed
+	kindMarked
+	kindOrdered
 	knownKinds = 1<<iota - 1
 )
 
 func (h *Head) kind() int64 {
 	return kindPops*numberOf(h.Pops) | kindBundle*numberOf(h.Bundle) | kindPublishes*numberOf(h.Publishes) | kindAllKeys*numberOf(h.Slots != nil) |
-		kindRehearsed*numberOf(h.Rehearsed)
+		kindRehearsed*numberOf(h.Rehearsed) | kindMarked*numberOf(h.Mark != 0) | kindOrdered*numberOf(h.Order != nil)
 }
 
 // Once is what a part needs to know about the RAFT ONCE token of its transaction.
@@ -59,8 +65,8 @@ type Step struct {
 	Command int // its index among the commands of the part
 	Kind    StepKind
 	Groups  []int // the groups of its keys. A Borrowed command runs in the first one
-	// Keys describes this group's keys. For a Claimed command it has the position of each among the keys of the whole command. For a Borrowed
-	// command it has their indexes among the arguments.
+	// Keys describes this group's keys. For a Claimed command it has the position of each among the keys of the whole command, and with
+	// Head.Order for a Split command too. For a Borrowed command it has their indexes among the arguments.
 	Keys []int
 }
 
@@ -88,6 +94,12 @@ func (h *Head) Append(dst []byte) []byte {
 	}
 	if h.Slots != nil {
 		dst = wire.AppendBytes(dst, h.Slots.String())
+	}
+	if h.Mark != 0 {
+		dst = appendNumbers(binary.LittleEndian.AppendUint64(dst, h.Mark), numberOf(h.GetsEvents))
+	}
+	if h.Order != nil {
+		dst = h.Order.append(dst)
 	}
 	dst = wire.AppendBytes(dst, h.Once.Token)
 	if len(h.Once.Token) > 0 {
@@ -121,6 +133,13 @@ func ReadHead(b []byte) (h Head, err error) {
 			return h, agreement.ErrFormat
 		}
 	}
+	if kind&kindMarked != 0 {
+		h.Mark = r.Uint64()
+		h.GetsEvents = readInt(&r) != 0
+	}
+	if kind&kindOrdered != 0 {
+		h.Order = readOrder(&r)
+	}
 	h.Once.Token = r.Bytes()
 	if len(h.Once.Token) > 0 {
 		h.Once.Home = int(readInt(&r))
@@ -134,7 +153,7 @@ func ReadHead(b []byte) (h Head, err error) {
 	if !r.Done() || !validID || len(h.Groups) == 0 || !isSet(h.Groups) || !slices.IsSorted(h.Groups) {
 		return h, agreement.ErrFormat
 	}
-	mixesKinds := (h.Bundle || h.Slots != nil) && (h.Pops || h.Rehearsed || len(h.Steps) > 0 || len(h.Once.Token) > 0)
+	mixesKinds := (h.Bundle || h.Slots != nil) && (h.Pops || h.Rehearsed || h.Mark != 0 || h.Order != nil || len(h.Steps) > 0 || len(h.Once.Token) > 0)
 	if kind > knownKinds || mixesKinds || (h.Rehearsed && len(h.Groups) < 2) || (h.Publishes && h.Groups[0] != 0) {
 		return h, agreement.ErrFormat
 	}

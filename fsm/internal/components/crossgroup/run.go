@@ -104,8 +104,12 @@ func (h host) End(t *agreement.Transaction, how agreement.Ending) {
 	if outcome == Ran && !p.isIndependent() {
 		h.feed.PartEnded(changefeed.Transaction(t.ID), t.Groups)
 	}
+	if p.publishing.hasUnpublished() {
+		messages.Of(m).Lose()
+	}
 	p.keepOutcome(h.tickets, outcome)
 	if outcome == Ran {
+		p.mark(m, messages.MarkEnd)
 		h.counts.finished.Add(1)
 	} else {
 		h.counts.aborted.Add(1)
@@ -159,9 +163,8 @@ func (r *runner) run() agreement.Progress {
 		return agreement.Paused
 	}
 	r.start()
-	if mark := messages.MarkOf(p.commands); mark != 0 && !p.head.Bundle { // a transaction in a bundle publishes its own marks
-		messages.Of(m).Mark(mark, messages.MarkResume)
-		defer messages.Of(m).Mark(mark, messages.MarkEnd)
+	if p.next == 0 && !p.waiting {
+		p.mark(m, messages.MarkBegin)
 	}
 	if p.awaitsPerformance() {
 		r.perform()
@@ -185,6 +188,10 @@ func (r *runner) run() agreement.Progress {
 	}
 	m.EndUnit()
 	r.confirmWrites()
+	done := r.publish()
+	if !done {
+		return agreement.Waiting
+	}
 	if len(p.head.Once.Token) > 0 {
 		return r.recordReplies()
 	}
@@ -241,12 +248,14 @@ func (r *runner) runCommand() {
 
 	step := p.head.step(p.next)
 	begins := step != nil && step.Kind != Split && !p.waiting
-	if begins {
-		r.machine.RunPending(reply.Discard, func() { p.waiting = r.begin(step) })
-	}
-	if !begins || !p.waiting {
-		r.answer(r.replySink())
-	}
+	r.gather(func() {
+		if begins {
+			r.machine.RunPending(reply.Discard, func() { p.waiting = r.begin(step) })
+		}
+		if !begins || !p.waiting {
+			r.answer(r.replySink())
+		}
+	})
 
 	entry.Work += p.budget - r.ctx.Budget
 	p.budget = max(0, r.ctx.Budget)

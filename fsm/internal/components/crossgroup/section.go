@@ -54,8 +54,9 @@ type part struct {
 	tooLong   bool   // with a token: the replies are too long to keep
 	refused   bool   // with a token: the only command has failed in a way that leaves the token unused
 
-	rehearsal rehearsal // with Head.Rehearsed
-	promised  int64     // bytes that the lenders of its commands may have to store for other transactions; see room.go
+	rehearsal  rehearsal  // with Head.Rehearsed
+	publishing publishing // with Head.Order
+	promised   int64      // bytes that the lenders of its commands may have to store for other transactions; see room.go
 
 	replies *tickets.Recorder // with a ticket: records the replies. It is not replicated, and nil if this node has missed some
 }
@@ -136,6 +137,7 @@ func freeze(st *state.State) state.Frozen {
 	for t := range s.queue.Pending() {
 		p := *s.parts[t.ID]
 		p.recorded = slices.Clip(p.recorded)
+		p.publishing.records = slices.Clip(p.publishing.records)
 		pending = append(pending, p)
 	}
 	return state.Frozen{Save: func(out *snapshot.Writer) {
@@ -166,6 +168,9 @@ func (p *part) append(dst []byte, version, level uint64) []byte {
 	dst = wire.AppendBytes(dst, p.item)
 	if p.head.Rehearsed {
 		dst = p.rehearsal.append(dst, version, level)
+	}
+	if p.head.Order != nil {
+		dst = p.publishing.append(dst)
 	}
 	if p.promised != 0 || p.share != 0 {
 		dst = appendNumbers(dst, p.promised, p.share)
@@ -227,6 +232,9 @@ func (s *section) readPart(r *wire.Reader) error {
 	valid := true
 	if p.head.Rehearsed {
 		p.rehearsal, valid = readRehearsal(r, len(p.head.Groups))
+	}
+	if p.head.Order != nil {
+		p.publishing = readPublishing(r)
 	}
 	if r.Len() > 0 {
 		p.promised = readInt(r)

@@ -183,6 +183,7 @@ func TestSuite(t *testing.T) {
 		checkRefusedFlush(p)
 		checkShardChannel(t, p)
 		checkExpiredHeldKey(t, p)
+		checkMessages(t, p)
 
 		// One part is missing: the coordinator says so, or has died, or the group is gone.
 		p.propose(0, headOf(205), "DEL a")

@@ -3,6 +3,7 @@ package crossgroup
 import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/components/messages"
 	"github.com/redraftdb/redraft/fsm/internal/machine"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
@@ -11,6 +12,7 @@ import (
 
 // A trial watches a borrowed command while it runs on copies, and collects what it does to the keys of each loan.
 type trial struct {
+	messages    *messages.Messages
 	stage       stage
 	lender      map[string]int // for each key of the command, the index of its loan
 	usesEffects bool           // the copies are stand-ins, so their values must not be sent back
@@ -39,9 +41,9 @@ type result struct {
 	largest int64 // of the largest changed value
 }
 
-func newTrial(spec *command.Spec, loans []loan) *trial {
+func newTrial(spec *command.Spec, loans []loan, ms *messages.Messages) *trial {
 	t := &trial{lender: map[string]int{}, usesEffects: call.GroupHooksOf(spec).StandIn != nil, results: make([]result, len(loans)),
-		isChanged: map[string]bool{}}
+		isChanged: map[string]bool{}, messages: ms}
 	for i := range loans {
 		for _, key := range loans[i].keys {
 			t.lender[string(key)] = i
@@ -103,7 +105,12 @@ func (t *trial) keyChanged(c machine.KeyChange) {
 const maxEventBytes = 1 << 20
 
 func (t *trial) observe(class call.EventClass, event string, _ int, key []byte) {
-	if r := t.resultFor(key); r != nil && len(r.events) < maxEventBytes {
+	r := t.resultFor(key)
+	if r == nil {
+		return
+	}
+	t.messages.GatherEvent(class, event, 0, key)
+	if len(r.events) < maxEventBytes {
 		r.events = wire.AppendBytes(wire.AppendBytes(append(r.events, byte(class)), event), key)
 	}
 }

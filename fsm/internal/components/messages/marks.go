@@ -12,9 +12,8 @@ import (
 
 // The messages that are marks.
 const (
-	MarkBegin  = "begin"  // the transaction begins, and runs only in this group
-	MarkResume = "resume" // this group's part of the transaction begins or continues. The other groups may have finished theirs
-	MarkEnd    = "end"    // the next messages are not the transaction's
+	MarkBegin = "begin" // the group's messages so far precede the transaction. It may be repeated
+	MarkEnd   = "end"   // the group's next messages follow the transaction
 )
 
 const markPrefix = "\x00redraft-mark:"

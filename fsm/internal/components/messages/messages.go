@@ -51,6 +51,8 @@ type Publication struct {
 	From    int
 	Index   uint64
 	Counted bool // the number of receivers is needed, for a reply
+	// Readers is left at its zero value by the machine. A node sets it for a keyspace event; see Messages.EventReaders.
+	Readers Readers
 	// Causes is left empty by the machine. A node sets it to the entries of other groups whose messages come first.
 	Causes string
 }
@@ -66,6 +68,9 @@ type Messages struct {
 	audience Audience
 	held     held
 	kept     *Counts // see KeepCounts
+
+	gathering    *gathering // nil except during Gather
+	eventReaders Readers
 }
 
 // Of returns m's Messages component.
@@ -110,24 +115,34 @@ func (ms *Messages) Observe(choose func(value string, ok bool) machine.Observer)
 }
 
 func (ms *Messages) updateObserver() {
-	var observer machine.Observer
+	ms.observer = nil
 	if ms.chooseObserver != nil {
-		observer = ms.chooseObserver(ms.machine.State().Settings.Lookup(ParamEvents))
+		ms.observer = ms.chooseObserver(ms.machine.State().Settings.Lookup(ParamEvents))
 	}
-	ms.observer = observer
-	if observer == nil {
+	ms.setObserver()
+}
+
+// setObserver makes the machine report keyspace events if they are observed or gathered.
+func (ms *Messages) setObserver() {
+	if ms.observer == nil && (ms.gathering == nil || !ms.gathering.events) {
 		ms.machine.SetObserver(nil)
-		return
+	} else {
+		ms.machine.SetObserver(ms.observe)
 	}
-	ms.machine.SetObserver(func(class call.EventClass, event string, db int, key []byte) {
-		switch {
-		case ms.silent():
-		case ms.machine.InSavepoint():
-			ms.held.addEvent(class, event, db, key)
-		default:
-			observer(class, event, db, key)
-		}
-	})
+}
+
+// observe is the machine's observer.
+func (ms *Messages) observe(class call.EventClass, event string, db int, key []byte) {
+	ms.GatherEvent(class, event, db, key)
+	switch {
+	case ms.observer == nil || ms.silent():
+	case ms.machine.InSavepoint():
+		ms.held.add(eventRecord(class, event, db, key))
+	case ms.gathers(class):
+		ms.publishRecord(eventRecord(class, event, db, key), ClusteredReaders)
+	default:
+		ms.observer(class, event, db, key)
+	}
 }
 
 // TellAfter suppresses the publications and keyspace events of the entries up to and including index. Those entries were already in the log
@@ -141,13 +156,20 @@ func (ms *Messages) TellAfter(index uint64) {
 // silent reports whether TellAfter suppresses the messages of the current entry.
 func (ms *Messages) silent() bool { return ms.machine.State().Index <= ms.silentUpTo }
 
-// announce passes a publication to this node's subscribers, and returns the result of the function set by Deliver.
-func (ms *Messages) announce(p Publication) int {
-	if ms.deliver == nil || ms.silent() {
+// announce passes a publication to this node's subscribers, now or later. If p.Counted is set, it returns how many clients receive it.
+func (ms *Messages) announce(p Publication) (receivers int) {
+	switch {
+	case ms.gathering != nil:
+		ms.gathering.add(messageRecord(p))
+	case ms.deliver == nil || ms.silent():
 		return 0
+	case ms.machine.InSavepoint():
+		ms.held.add(messageRecord(p))
+	default:
+		return ms.deliver(p)
 	}
-	if ms.machine.InSavepoint() {
-		return ms.held.addPublication(p)
+	if p.Counted && ms.audience.Count != nil {
+		return ms.audience.Count(p)
 	}
-	return ms.deliver(p)
+	return 0
 }

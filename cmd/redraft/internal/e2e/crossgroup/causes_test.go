@@ -83,41 +83,81 @@ func testMessagesAcrossGroups(t *harness.T) {
 	}
 }
 
-// TestSubscribeAfterScript: on every node, a transaction that publishes and then subscribes gets the next message of its group, and not its own.
-func TestSubscribeAfterScript(t *testing.T) { harness.AlwaysSimulated(t, testSubscribeAfterScript) }
+// TestMessagesOfOneTransaction: the messages and keyspace events of a transaction or a command across groups arrive in the order of one server,
+// between those of the commands around it.
+func TestMessagesOfOneTransaction(t *testing.T) {
+	harness.AlwaysSimulated(t, testMessagesOfOneTransaction)
+}
 
-func testSubscribeAfterScript(t *harness.T) {
-	const script = "EVAL local_n=redis.call('INCR',KEYS[1])_redis.call('PUBLISH','news',n)_return_n 1 @n"
-	p := newPlace(t, t.StartSpread(5, harness.AvoidElections()...), "subscribe")
-	publisher := p.connect(p.node)
-	var stop atomic.Bool
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer stop.Store(true)
-	running.Go(func() {
-		for !stop.Load() {
-			publisher.sendAndRead([]string{script})
-			time.Sleep(time.Millisecond)
-		}
-	})
+func testMessagesOfOneTransaction(t *harness.T) {
+	const publish = "EVAL redis.call('INCR',KEYS[1])_redis.call('PUBLISH','news',KEYS[1]) 1 "
+	const mixed = "EVAL for_i=1,3_do_redis.call('SET',KEYS[i],1)_redis.call('PUBLISH','news',i)_end 3 "
+	p := newPlace(t, t.StartSpread(4, harness.AvoidElections()...), "transaction")
+	var subscribers []connection
 	for _, n := range p.cluster.Nodes {
-		for _, written := range []string{"@k", "#k"} {
-			c := p.connect(n)
-			reply := c.sendAndRead([]string{"MULTI", script, "SET " + written + " 1", "SUBSCRIBE news", "EXEC"})[4]
-			own := 0
-			if _, err := fmt.Sscanf(reply, "[%d OK", &own); err != nil {
-				t.Fatalf("at %s, EXEC answers %s", n.Name, reply)
+		s := p.connect(n)
+		s.run("PSUBSCRIBE *", "[psubscribe * 1]")
+		subscribers = append(subscribers, s)
+	}
+	for _, test := range []struct{ events, commands, want string }{
+		{"", "MULTI; " + publish + "@n; " + publish + "#n; PUBLISH news 1; " + publish + "#m; EXEC", "news @n, news #n, news 1, news #m"},
+		{"EA", "SET #a 1; MULTI; SET @a 1; SET #b 1; DEL @a; PUBLISH news 1; EXEC; DEL #b", "set #a, set @a, set #b, del @a, news 1, del #b"},
+		{"EA", "RAFT ONCE token MSET #a 1 @a 1 #b 1; SET @a 2", "set #a, set @a, set #b, set @a"},
+		{"EAn", "MSET @c 1 #c 1 @c 2 #a 2 @d 1", "new @c, set @c, new #c, set #c, set @c, set #a, new @d, set @d"},
+		{"EA", "DEL #none @c #c @d #c; MSETNX #c 1 @c 1 #d 1", "del @c, del #c, del @d, set #c, set @c, set #d"},
+		{"EA", "RENAME #c @e; RENAME @e #e", "rename_from #c, rename_to @e, rename_from @e, rename_to #e"},
+		{"EA", mixed + "#a @a #b", "set #a, news 1, set @a, news 2, set #b, news 3"},
+		{"EA", "MULTI; SET @a 1; " + mixed + "#a @a #b; DEL @a; EXEC", "set @a, set #a, news 1, set @a, news 2, set #b, news 3, del @a"},
+	} {
+		p.node.Must("CONFIG", "SET", "notify-keyspace-events", test.events)
+		p.connect(p.node).sendAndRead(strings.Split(test.commands, "; "))
+		for at, s := range subscribers {
+			want := s.expand(strings.Split(test.want, ", "))
+			got := make([]string, len(want))
+			for i := range got {
+				got[i] = strings.NewReplacer("[pmessage * ", "", "__keyevent@0__:", "", "]", "").Replace(s.Reply())
 			}
-			for got := 0; got <= own; {
-				message := c.Reply()
-				_, err := fmt.Sscanf(message, "[message news %d]", &got)
-				spansGroups := written == "#k"
-				if err != nil || got == own || got > own+1 || (got < own && !spansGroups) {
-					t.Fatalf("at %s, the transaction with %s has published %d, and got %s", n.Name, written, own, message)
-				}
+			if !slices.Equal(got, want) {
+				t.Errorf("after %s, the subscriber at %s has got\n%q, want\n%q", test.commands, p.cluster.Nodes[at].Name, got, want)
 			}
-			_ = c.Close()
 		}
+	}
+	harness.Agree(t, p.cluster.Nodes)
+}
+
+// TestSubscribeInTransaction: other clients increment a counter, and publish each value. On every node, a transaction that uses the counter and
+// subscribes gets the next value first, whichever group publishes it.
+func TestSubscribeInTransaction(t *testing.T) { harness.AlwaysSimulated(t, testSubscribeInTransaction) }
+
+func testSubscribeInTransaction(t *harness.T) {
+	const script = "EVAL local_n=redis.call('INCR',KEYS[table.getn(KEYS)])_redis.call('PUBLISH','news',n)_return_n "
+	p := newPlace(t, t.StartSpread(5, harness.AvoidElections()...), "subscribe")
+	for _, publish := range []string{script + "1 @n", script + "2 #k @n"} {
+		publisher := p.connect(p.node)
+		publisher.sendAndRead([]string{publish})
+		var stop atomic.Bool
+		var running sync.WaitGroup
+		running.Go(func() {
+			for !stop.Load() {
+				publisher.sendAndRead([]string{publish})
+				time.Sleep(time.Millisecond)
+			}
+		})
+		for _, n := range p.cluster.Nodes {
+			for _, commands := range [][]string{{"GET @n"}, {script + "1 @n", "SET @k 1"}, {script + "1 @n", "SET #k 1"}} {
+				c := p.connect(n)
+				replies := c.sendAndRead(slices.Concat([]string{"MULTI"}, commands, []string{"SUBSCRIBE news", "EXEC"}))
+				reply, own := replies[len(replies)-1], 0
+				if _, err := fmt.Sscanf(reply, "[%d ", &own); err != nil {
+					t.Errorf("at %s, EXEC answers %s", n.Name, reply)
+				} else if got := c.Reply(); got != fmt.Sprintf("[message news %d]", own+1) {
+					t.Errorf("at %s, %q has found %d, and got %s", n.Name, commands, own, got)
+				}
+				_ = c.Close()
+			}
+		}
+		stop.Store(true)
+		running.Wait()
 	}
 }
 
