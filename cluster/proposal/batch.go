@@ -1,6 +1,7 @@
 package proposal
 
 import (
+	"slices"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/entry"
@@ -73,6 +74,19 @@ func newBatch(l *Leadership) *Batch {
 	b := &Batch{state: queued, created: time.Now(), done: make(chan struct{}), leadership: l}
 	b.arrivals = b.fewArrivals[:0]
 	return b
+}
+
+// A batchSize counts what a batch holds.
+type batchSize struct{ items, proposals int }
+
+// reserve makes room in an empty batch. Under load, consecutive batches are about equally large, and growing the slices step by step would
+// hold up all sessions.
+func (b *Batch) reserve(size batchSize) {
+	b.items = slices.Grow(b.items, size.items)
+	b.sinks = slices.Grow(b.sinks, size.items)
+	b.starts = slices.Grow(b.starts, size.proposals)
+	b.arrivals = slices.Grow(b.arrivals, size.proposals)
+	b.ready = slices.Grow(b.ready, size.proposals)
 }
 
 // Sinks returns the sink of each item of the entry, nil where no session waits. Only the applier may call it, between Take and Finish.

@@ -108,6 +108,7 @@ type Proposer struct {
 	inDoubt       int               // how many of inFlight are in doubt
 	applying      bool              // the applier has taken a batch, and has not finished it
 	lastSequence  uint64            // of the last batch that was sent
+	lastSize      batchSize         // of that batch
 	logIndex      uint64            // the last index that came out of the log
 	snapshotIndex uint64            // the last index that a restored snapshot covers
 	received      receivedInTerm    // the requests of other nodes that were taken or refused
@@ -168,6 +169,7 @@ func (p *Proposer) enqueue(w *Pending) (*Batch, int, error) {
 	n := len(p.queue)
 	if n == 0 || !p.queue[n-1].fits(size) || p.queue[n-1].leadership != l {
 		p.queue = append(p.queue, newBatch(l))
+		p.queue[n].reserve(p.lastSize)
 		n++
 	}
 	b := p.queue[n-1]
@@ -273,6 +275,7 @@ func (p *Proposer) next() (b *Batch, l *Leadership, sleep time.Duration, ok bool
 		return nil, nil, sleep, true
 	}
 	p.lastSequence++
+	p.lastSize = batchSize{items: len(b.items), proposals: len(b.starts)}
 	b.sequence = p.lastSequence
 	b.state = sent
 	b.overlaps = !sendAlone && p.window.roundTrip > 0
