@@ -6,7 +6,7 @@
 // and passes them to Eval or Matches. So this package knows nothing about rows or keys.
 //
 // Results are the same on all CPUs and with all versions of Go: math functions come from package elementary, times are in UTC,
-// and only ASCII letters count as letters.
+// and only ASCII letters count as letters, except in comparisons with a Caseless string.
 package expr
 
 import (
@@ -45,10 +45,16 @@ func (e *Expr) Eval(values []Value, m module.Meter) (Value, error) {
 	return ev.eval(e.root)
 }
 
-// Matches reports whether e is true for a document. Unlike in Eval, a comparison with a missing value is false, and so is a
+// EvalLegacy is like Eval, but for the feature levels below 13. There, as in Redis, NaN is equal to every number.
+func (e *Expr) EvalLegacy(values []Value, m module.Meter) (Value, error) {
+	ev := evaluation{values: values, meter: m, legacy: true}
+	return ev.eval(e.root)
+}
+
+// Matches reports whether e is true for a document. Unlike in EvalLegacy, a comparison with a missing value is false, and so is a
 // missing operand of && and ||. If there is an error, the document does not match. The work is bounded even if m has no limit.
 func (e *Expr) Matches(values []Value, m module.Meter) bool {
-	ev := evaluation{values: values, meter: m, lenient: true}
+	ev := evaluation{values: values, meter: m, lenient: true, legacy: true}
 	v, err := ev.eval(e.root)
 	return err == nil && v.IsTrue()
 }
@@ -58,6 +64,7 @@ type evaluation struct {
 	values  []Value
 	meter   module.Meter
 	lenient bool // the rules of Matches apply
+	legacy  bool // see EvalLegacy
 	bytes   int  // bytes read and produced so far
 }
 

@@ -2,6 +2,7 @@ package expr
 
 import (
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -93,8 +94,12 @@ func (n comparison) eval(ev *evaluation) (Value, error) {
 	if err != nil || a.IsMissing() || b.IsMissing() {
 		return Bool(false), err
 	}
-	order, ok := compareOperands(a, b)
+	operands := [...]Value{a, b}
+	ev.matchCase(operands[:])
+	order, isNaN, ok := compareOperands(operands[0], operands[1])
 	switch {
+	case ok && isNaN && !ev.legacy:
+		return Bool(n.operator == "!="), nil
 	case n.operator == "==":
 		return Bool(ok && order == 0), nil
 	case n.operator == "!=":
@@ -109,19 +114,20 @@ func (n comparison) eval(ev *evaluation) (Value, error) {
 }
 
 // compareOperands compares two values for the comparison operators. If one is a number, the other is converted to a number, which
-// may fail. As in Redis, NaN is equal to every number.
-func compareOperands(a, b Value) (order int, ok bool) {
+// may fail. If either number is NaN, order is 0.
+func compareOperands(a, b Value) (order int, isNaN, ok bool) {
 	hasNull := a.kind == KindNull || b.kind == KindNull
 	hasNumber := a.kind == KindNumber || b.kind == KindNumber
 	if hasNull || !hasNumber {
-		return Compare(a, b), true
+		return Compare(a, b), false, true
 	}
 	x, okX := a.Float()
 	y, okY := b.Float()
-	if !math.IsNaN(x) && !math.IsNaN(y) {
+	isNaN = math.IsNaN(x) || math.IsNaN(y)
+	if !isNaN {
 		order = Compare(Number(x), Number(y))
 	}
-	return order, okX && okY
+	return order, isNaN, okX && okY
 }
 
 type invocation struct {
@@ -142,5 +148,9 @@ func (n invocation) eval(ev *evaluation) (Value, error) {
 		}
 	}
 	ev.meter.Spend(workCall)
-	return n.function.run(ev, args)
+	result, err := n.function.run(ev, args)
+	if slices.ContainsFunc(args, Value.IsCaseless) {
+		result = asCaseless(result)
+	}
+	return result, err
 }

@@ -2,8 +2,37 @@ package expr
 
 import (
 	"math"
+	"slices"
 	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
+
+// matchCase converts the strings among values to lower case if one of them is caseless.
+func (ev *evaluation) matchCase(values []Value) {
+	if !slices.ContainsFunc(values, Value.IsCaseless) {
+		return
+	}
+	for i, v := range values {
+		ev.meter.Spend(int64(len(v.text)))
+		values[i].text = text.Lower(v.text)
+	}
+}
+
+// asCaseless returns a function's result with all its strings marked as caseless.
+func asCaseless(v Value) Value {
+	switch v.kind {
+	case KindString:
+		return Caseless(v.text)
+	case KindList:
+		elements := make([]Value, len(v.Elements()))
+		for i, element := range v.Elements() {
+			elements[i] = asCaseless(element)
+		}
+		return List(elements)
+	}
+	return v
+}
 
 func lower(c byte) byte {
 	if 'A' <= c && c <= 'Z' {
@@ -42,13 +71,15 @@ func length(_ *evaluation, args []Value) (Value, error) {
 	return Number(float64(len(args[0].text))), nil
 }
 
-func startsWith(_ *evaluation, args []Value) (Value, error) {
+func startsWith(ev *evaluation, args []Value) (Value, error) {
+	ev.matchCase(args)
 	return Bool(strings.HasPrefix(args[0].text, args[1].text)), nil
 }
 
 // contains counts the occurrences of its second argument in its first, including overlapping ones. It uses the Knuth-Morris-Pratt
 // algorithm, which takes linear time for every input.
 func contains(ev *evaluation, args []Value) (Value, error) {
+	ev.matchCase(args)
 	s, pattern := args[0].text, args[1].text
 	if pattern == "" {
 		return Number(float64(len(s) + 1)), nil
@@ -137,8 +168,9 @@ func format(_ *evaluation, args []Value) (Value, error) {
 
 // split cuts a string at any of the bytes in its second argument, and strips the bytes in its third argument from both ends of each
 // piece. It drops empty pieces.
-func split(_ *evaluation, args []Value) (Value, error) {
+func split(ev *evaluation, args []Value) (Value, error) {
 	const maxPieces = 1024 // as in Redis
+	ev.matchCase(args)
 	s := args[0].text
 	separators := byteSet(textOr(args, 1, ","))
 	stripped := byteSet(textOr(args, 2, " "))

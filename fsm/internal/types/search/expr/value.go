@@ -22,10 +22,11 @@ const (
 
 // A Value is the value of a property or an expression. It is immutable. The zero Value is missing.
 type Value struct {
-	kind   Kind
-	number float64
-	text   string
-	list   *list
+	kind     Kind
+	caseless bool // see Caseless
+	number   float64
+	text     string
+	list     *list
 }
 
 type list struct {
@@ -50,6 +51,16 @@ func Number(f float64) Value {
 
 // String returns a string value. s may contain arbitrary bytes.
 func String(s string) Value { return Value{kind: KindString, text: s} }
+
+// Caseless returns a string whose original case is unknown, such as the value of a SORTABLE field in the index. Expressions ignore case when
+// they compare it, or a string that was calculated from it, with another string.
+func Caseless(s string) Value { return Value{kind: KindString, caseless: true, text: s} }
+
+// IsCaseless reports whether v is a string like those of Caseless.
+func (v Value) IsCaseless() bool { return v.caseless }
+
+// IsNaN reports whether v is the number NaN.
+func (v Value) IsNaN() bool { return math.IsNaN(v.number) }
 
 // List returns a list. The caller must not change elements afterwards.
 func List(elements []Value) Value {

@@ -38,12 +38,18 @@ func appendFloat(dst []byte, f float64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(f))
 }
 
-// shownMark precedes the text that a reply shows instead of the value that follows it. No expr.Kind has this number.
-const shownMark = 5
+// The bytes other than an expr.Kind with which a value may begin.
+const (
+	shownMark    = 5 // precedes the text that a reply shows instead of the value that follows it
+	caselessMark = 6 // takes the place of the kind of an expr.Caseless string
+)
 
 func appendValue(dst []byte, v expr.Value) []byte {
 	if _, text, ok := v.Shown(); ok {
 		dst = wire.AppendBytes(append(dst, shownMark), text)
+	}
+	if v.IsCaseless() {
+		return wire.AppendBytes(append(dst, caselessMark), v.Text())
 	}
 	dst = append(dst, byte(v.Kind()))
 	switch v.Kind() {
@@ -136,6 +142,8 @@ func (d *decoder) value(kind expr.Kind, allowLists bool) expr.Value {
 		return expr.Number(math.Float64frombits(d.Uint64()))
 	case kind == expr.KindString:
 		return expr.String(d.text())
+	case kind == caselessMark:
+		return expr.Caseless(d.text())
 	case kind == expr.KindList && allowLists:
 		return expr.List(d.values(d.Uvarint(), false))
 	}

@@ -101,6 +101,9 @@ func appendIdentity(dst []byte, values ...expr.Value) []byte {
 		if isZero {
 			v = expr.Number(0) // 0 and -0 are equal, but would be encoded differently
 		}
+		if v.IsCaseless() {
+			v = expr.String(v.Text())
+		}
 		dst = appendValue(dst, v)
 	}
 	return dst

@@ -13,7 +13,7 @@ import (
 type order struct {
 	window   *window   // the last sort or limit, or nil
 	keys     []SortKey // of the last sort, or nil
-	ranked   bool      // see Plan.SetRanked
+	ranked   bool      // see Plan.SetRanked; also set if a sort precedes the GROUPBY
 	filtered bool      // a filter follows window
 }
 
@@ -34,7 +34,7 @@ func (p *Plan) Filter(e *expr.Expr) {
 	case p.overwritesKeys(w):
 		p.liftDefaultLimit()
 		p.push(f)
-		p.pushWindow(&window{count: DefaultLimit, byDefault: true})
+		p.pushWindow(p.defaultWindow())
 	default: // sorting after the filter gives the same rows
 		p.stages = slices.DeleteFunc(p.stages, func(s stage) bool { return s == w })
 		p.push(f)
@@ -58,7 +58,7 @@ func (p *Plan) Sort(keys ...SortKey) {
 	followsLimit := w != nil && w.keys == nil && p.stages[len(p.stages)-1] == w
 	hasOrder := !p.legacy && (o.ranked || o.keys != nil)
 	if !followsLimit || hasOrder {
-		next := &window{count: DefaultLimit, byDefault: true}
+		next := p.defaultWindow()
 		if w != nil {
 			next.count, next.byDefault = w.count, w.byDefault
 		}
@@ -69,13 +69,15 @@ func (p *Plan) Sort(keys ...SortKey) {
 	}
 	o.window.keys = keys
 	o.keys = keys
-	for _, k := range keys {
+	for i, k := range keys {
+		keys[i].nanIsMissing = !p.legacy
 		p.output.columns[k.Column].Used = true
 	}
 }
 
 // Limit skips offset rows and keeps the next count rows.
 func (p *Plan) Limit(offset, count int) {
+	p.hasLimit = true
 	switch w := p.order.window; {
 	case w == nil || p.order.filtered:
 		p.pushWindow(&window{offset: offset, count: count})
@@ -86,6 +88,14 @@ func (p *Plan) Limit(offset, count int) {
 		w.offset += offset
 		w.count = max(0, min(count, w.count-offset))
 	}
+}
+
+// defaultWindow returns the window of a sort without a limit. It keeps all rows if an earlier step has a limit, even before a GROUPBY.
+func (p *Plan) defaultWindow() *window {
+	if p.hasLimit && !p.legacy {
+		return &window{count: MaxLimit, byDefault: true}
+	}
+	return &window{count: DefaultLimit, byDefault: true}
 }
 
 func (p *Plan) pushWindow(w *window) {

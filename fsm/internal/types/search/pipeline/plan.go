@@ -68,6 +68,7 @@ type Plan struct {
 	stages        []stage
 	order         order        // of the stages after the last GROUPBY
 	legacy        bool         // see NewLegacyPlan
+	hasLimit      bool         // Limit has been called
 	origins       [ID + 1]bool // the origins that Add has seen
 	err           error
 }
@@ -79,7 +80,8 @@ func NewPlan() *Plan {
 }
 
 // NewLegacyPlan is like NewPlan, but for the feature levels below 13. There, as in Redis, a limit replaces that of the last sort or limit
-// even if a filter lies in between, and a sort without a limit passes only DefaultLimit rows to the later stages.
+// even if a filter lies in between, and a sort without a limit passes only DefaultLimit rows to the later stages. NaN is
+// treated as in Redis too: it equals every number, sorts first, and spoils the reducers.
 func NewLegacyPlan() *Plan {
 	p := NewPlan()
 	p.legacy = true
@@ -169,7 +171,10 @@ func (p *Plan) push(s stage) {
 }
 
 func (p *Plan) bind(e *expr.Expr) *formula {
-	f := &formula{expr: e}
+	f := &formula{eval: e.Eval}
+	if p.legacy {
+		f.eval = e.EvalLegacy
+	}
 	for _, name := range e.Properties() {
 		f.operands = append(f.operands, p.use(name, Operand))
 	}
@@ -211,6 +216,6 @@ func (p *Plan) Group(properties []string, reductions []Reduction) {
 		p.liftDefaultLimit()
 	}
 	p.output = g.output
-	p.order = order{}
+	p.order = order{ranked: p.order.ranked || p.order.keys != nil} // groups are in the order of their first rows
 	p.push(g)
 }

@@ -42,7 +42,7 @@ type summary func(values []expr.Value, b *Budget) expr.Value
 // reducer returns the reducer for r, or records an error.
 func (p *Plan) reducer(r Reduction) reducer {
 	name := text.Keyword(r.Function)
-	s, n := plainSummary(name), len(r.Args)
+	s, n := p.plainSummary(name), len(r.Args)
 	switch {
 	case s != nil && n == 1:
 		return p.ofColumn(r.Args[0], s)
@@ -65,18 +65,18 @@ func (p *Plan) reducer(r Reduction) reducer {
 }
 
 // plainSummary returns the summary of a reducer whose only argument is a property, or nil.
-func plainSummary(name string) summary {
+func (p *Plan) plainSummary(name string) summary {
 	switch name {
 	case "SUM":
-		return ofNumbers(math.NaN(), sum)
+		return p.ofNumbers(0, math.NaN(), sum)
 	case "AVG":
-		return ofNumbers(math.NaN(), mean)
+		return p.ofNumbers(math.NaN(), math.NaN(), mean)
 	case "MIN":
-		return ofNumbers(math.Inf(1), slices.Min)
+		return p.ofNumbers(math.NaN(), math.Inf(1), slices.Min)
 	case "MAX":
-		return ofNumbers(math.Inf(-1), slices.Max)
+		return p.ofNumbers(math.NaN(), math.Inf(-1), slices.Max)
 	case "STDDEV":
-		return ofNumbers(0, deviation)
+		return p.ofNumbers(0, 0, deviation)
 	case "TOLIST":
 		return func(values []expr.Value, b *Budget) expr.Value { return expr.List(distinct(values, b)) }
 	case "COUNT_DISTINCT", "COUNT_DISTINCTISH":
@@ -113,14 +113,17 @@ func (p *Plan) ofColumn(property string, s summary) reducer {
 	}
 }
 
-// ofNumbers returns a summary that applies f to the values that are numbers, or can be parsed as numbers. If there are no such values,
-// the result is ifEmpty.
-func ofNumbers(ifEmpty float64, f func([]float64) float64) summary {
+// ofNumbers returns a summary that applies f to the values that are numbers, or can be parsed as numbers. It leaves out NaN, which an
+// earlier reducer returns for a group without values. If no values remain, the result is ifEmpty, or legacyIfEmpty in a legacy plan.
+func (p *Plan) ofNumbers(ifEmpty, legacyIfEmpty float64, f func([]float64) float64) summary {
+	if p.legacy {
+		ifEmpty = legacyIfEmpty
+	}
 	return func(values []expr.Value, b *Budget) expr.Value {
 		xs := make([]float64, 0, len(values))
 		for _, v := range values {
 			b.Spend(1 + v.WorkFloat())
-			if x, ok := v.Float(); ok {
+			if x, ok := v.Float(); ok && (p.legacy || !math.IsNaN(x)) {
 				xs = append(xs, x)
 			}
 		}
@@ -174,7 +177,7 @@ func (p *Plan) quantile(arg string) summary {
 	if !ok || q < 0 || q > 1 {
 		p.fail(errPercentage)
 	}
-	pick := ofNumbers(math.NaN(), func(xs []float64) float64 {
+	pick := p.ofNumbers(math.NaN(), math.NaN(), func(xs []float64) float64 {
 		slices.Sort(xs)
 		if x := xs[max(0, int(math.Ceil(q*float64(len(xs))))-1)]; x != 0 {
 			return x
@@ -222,7 +225,7 @@ func (p *Plan) firstValue(args []string) reducer {
 	if text.Keyword(args[1]) != "BY" || (direction != "ASC" && direction != "DESC") {
 		p.fail(errReducerArguments.With("FIRST_VALUE"))
 	}
-	key := SortKey{p.argument(args[2]), direction == "DESC"}
+	key := SortKey{Column: p.argument(args[2]), Descending: direction == "DESC", nanIsMissing: !p.legacy}
 	return func(rows []*Row, b *Budget) (expr.Value, error) {
 		best := rows[0]
 		for _, r := range rows[1:] {

@@ -142,10 +142,18 @@ func (b *Budget) Sort(rows []Row, keys ...SortKey) {
 type SortKey struct {
 	Column     int
 	Descending bool
+
+	nanIsMissing bool // set by the plan
 }
 
 func (k SortKey) compare(a, b Row) int {
 	x, y := a.Values[k.Column], b.Values[k.Column]
+	if k.nanIsMissing && x.IsNaN() {
+		x = expr.Value{}
+	}
+	if k.nanIsMissing && y.IsNaN() {
+		y = expr.Value{}
+	}
 	if k.Descending || x.IsMissing() || y.IsMissing() {
 		return expr.Compare(y, x)
 	}

@@ -1,6 +1,9 @@
 package pipeline
 
-import "github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+import (
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+)
 
 // A stage turns a table into the next one. It may reuse the rows.
 type stage interface {
@@ -43,8 +46,8 @@ func runStages(stages []stage, t Table, b *Budget) (_ Table, err error) {
 
 // A formula is the stage of APPLY or FILTER.
 type formula struct {
-	expr     *expr.Expr
-	operands []int // the columns of expr.Properties
+	operands []int                                                // the columns of the expression's properties
+	eval     func([]expr.Value, module.Meter) (expr.Value, error) // evaluates the expression
 	filters  bool
 	target   int          // the column for the result, unless filters is set
 	scratch  []expr.Value // for the values of the operands
@@ -57,7 +60,7 @@ func (f *formula) runOne(r Row, b *Budget) (keep bool, err error) {
 		operand, _, _ := r.Values[column].Shown()
 		f.scratch = append(f.scratch, operand)
 	}
-	v, err := f.expr.Eval(f.scratch, b)
+	v, err := f.eval(f.scratch, b)
 	if err != nil || f.filters {
 		return v.IsTrue(), err
 	}

@@ -44,6 +44,7 @@ type loader struct {
 	arrays     bool // a JSON path gives an array of everything that it selects, as in dialect 3 and later
 	expanded   bool // FORMAT EXPAND
 	production bool // see Settings.production
+	caseless   bool // expressions ignore the case of a string that the index keeps in lower case
 	explainer  *index.Explainer
 
 	finder *query.Finder // nil until matchingWords needs it
@@ -72,7 +73,7 @@ func (r *retrieval) newLoader(ctx *call.Context, t Target, q *query.Query, s sty
 	}
 	l := &loader{style: s, index: t.Index, def: def, query: q, plan: r.plan, budget: r.budget,
 		arrays: def.OnJSON && (r.syntax.Dialect >= arraysDialect || r.expanded), expanded: r.expanded,
-		production: t.Settings.production(), explainer: r.matching.Explainer,
+		production: t.Settings.production(), caseless: t.Settings.Level >= call.LevelDefaults, explainer: r.matching.Explainer,
 		stored: storedKey{ctx: ctx, budget: r.budget, deadlines: ctx.DB.ExpiringHashes() > 0}}
 	for i, c := range r.plan.Input() {
 		if c.Origin == pipeline.Computed || slices.Contains(s.supplied, c.Path) {
@@ -314,6 +315,9 @@ func (l *loader) sortValue(f *schema.Field) expr.Value {
 	}
 	if v.Kind() == expr.KindNull || (kept && l.stored.hasExpired(f.Source)) {
 		return expr.Value{}
+	}
+	if l.caseless && kept && v.Kind() == expr.KindString && !f.Unnormalized {
+		return expr.Caseless(v.Text())
 	}
 	return v
 }
