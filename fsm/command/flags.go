@@ -76,6 +76,8 @@ const (
 	Amplifies
 	// DatesSamples: may store data under the time of its arrival, and loses data if two such times are equal (TS.ADD).
 	DatesSamples
+	// NamesLinks: replies with the names of keys that its key is linked to, as far as the user may see them (TS.INFO).
+	NamesLinks
 )
 
 // flagWords are the words of COMMAND INFO in the order in which it shows them. Flags without a word are not shown.

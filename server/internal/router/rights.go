@@ -65,7 +65,7 @@ func (r *Rights) renew(latest *fsm.Access, index uint64) bool {
 // listsKeys reports whether a command replies with the names of keys that are not among its arguments, and uses no index.
 func listsKeys(spec *command.Spec) bool {
 	join := spec.Spread.Join
-	return join == command.JoinKeys || join == command.JoinRandomKey || join == command.JoinByCursor
+	return join == command.JoinKeys || join == command.JoinRandomKey || join == command.JoinByCursor || spec.Flags&command.NamesLinks != 0
 }
 
 // filteredUser returns the name of the user for whom the machine has to filter a list of keys, or "" if the client's user sees all keys.

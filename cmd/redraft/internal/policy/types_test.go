@@ -53,7 +53,7 @@ func typeImports() map[string][]string {
 		search + "/query": values(search+"/text", search+"/vector", search+"/expr", search+"/schema", search+"/shape", "fsm/geo"),
 		search + "/index": commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
 
-		search + "/expr":      values("fsm/geo"),
+		search + "/expr":      values(search+"/text", "fsm/geo"),
 		search + "/highlight": {search + "/text"},
 		search + "/pipeline":  values(search+"/expr", search+"/schema", search+"/text", "fsm/random"),
 		search + "/request":   commands(search+"/*", json+"/*"),

@@ -49,9 +49,9 @@ const (
 // behavior below feature level 13.
 type queryParser func(args words, legacy bool) (_ *query, problem string)
 
-func parseQueryIndex(args words, _ bool) (q *query, problem string) {
+func parseQueryIndex(args words, legacy bool) (q *query, problem string) {
 	q = &query{form: onlyKey}
-	q.filter, problem = parseFilter(args)
+	q.filter, problem = parseFilter(args, legacy)
 	return q, problem
 }
 
@@ -68,7 +68,7 @@ func parseMGet(args words, legacy bool) (q *query, problem string) {
 	q.latest = parts.ranges.index("LATEST") >= 0
 	problem = cmp.Or(problem, q.parseSelected(&parts))
 	if problem == "" {
-		q.filter, problem = parseFilter(parts.filter)
+		q.filter, problem = parseFilter(parts.filter, legacy)
 	}
 	return q, problem
 }
@@ -97,7 +97,7 @@ func parseMRange(args words, reverse, legacy bool) (q *query, problem string) {
 	case end == 0:
 		return nil, errEmptyFilter
 	}
-	q.filter, problem = parseFilter(parts.filter[:end])
+	q.filter, problem = parseFilter(parts.filter[:end], legacy)
 	if problem == "" && end < len(parts.filter) {
 		problem = q.parseGroups(parts.filter[end+1:])
 	}
@@ -173,6 +173,13 @@ func (q *query) find(ctx *call.Context) (results []result, problem string) {
 		if problem != "" {
 			return nil, problem
 		}
+	}
+	isAmbiguous := q.filter.isAmbiguous(ctx, func(key []byte) bool {
+		ref, _ := ctx.DB.Find(key)
+		return !ctx.DB.Hidden(ref) && !ctx.HasExpired(ref) && listed.Passes(key)
+	})
+	if isAmbiguous {
+		return nil, errAmbiguousFilter
 	}
 	r := reading{ctx: ctx}
 	for _, name := range q.filter.candidates(ctx) {

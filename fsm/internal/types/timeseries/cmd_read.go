@@ -191,16 +191,21 @@ func infoCommand(ctx *call.Context) {
 		refuse(ctx, errUnknownOption(ctx.Args[2]))
 		return
 	}
+	visible, problem := ctx.Host.KeyFilter(0)
+	if problem != "" {
+		refuse(ctx, problem)
+		return
+	}
 	ctx.Spend(s.bytes / call.DigitsPerUnit)
 	if debug {
 		ctx.Spend(call.WorkStore * int64(s.samples.ChunkCount()))
 	}
 	count := s.samples.Len() - s.samples.CountBefore(s.oldest(), ctx)
 	oldest, _ := first(s.retained(ctx), 0, math.MaxInt64, false)
-	hasSource := ruleInto(ctx, key, s) != nil
+	hasSource := ruleInto(ctx, key, s) != nil && visible.Passes([]byte(*s.source))
 	rules := slices.DeleteFunc(slices.Clone(s.rules), func(r rule) bool {
 		dest := linked(ctx, key, r.dest)
-		return dest == nil || !dest.hasSource(key)
+		return dest == nil || !dest.hasSource(key) || !visible.Passes([]byte(r.dest))
 	})
 	ref, _ := ctx.DB.Find(key)
 

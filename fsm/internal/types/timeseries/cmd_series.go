@@ -57,7 +57,7 @@ func (e *edit) create(key []byte, args *seriesArgs) (d *draft, problem string) {
 
 // addDefaultRules gives a new series the rules of ts-compaction-policy, and creates their destinations. As in Redis, it skips a rule whose
 // destination exists, or would be in another slot of a sharded cluster. But it does use a destination that an earlier series of the same
-// name has left behind.
+// name has left behind, and fails if that lacks a label of the new series.
 func (e *edit) addDefaultRules(d *draft) (problem string) {
 	ctx := e.ctx
 	rules, _ := parseCompaction(settingsOf(ctx).Text(paramCompaction))
@@ -81,6 +81,9 @@ func (e *edit) addDefaultRules(d *draft) (problem string) {
 		if old, exists := e.find(key); exists {
 			isOrphan := old != nil && old.hasSource(d.key) && d.ruleTo(key) < 0
 			if isOrphan && !isLegacy(ctx) && !ctx.State.Foreign {
+				if !old.hasLabels(d.labels, ctx) { // one key cannot report the results of both sources under their own labels
+					return errOtherLabels
+				}
 				d.rules = append(d.rules, newRule(string(key), r.kind, r.buckets))
 				e.wholeForReplicas = true
 			}

@@ -214,3 +214,48 @@ func BenchmarkAdd(b *testing.B) {
 		})
 	}
 }
+
+func TestInfoNamesOnlyVisibleKeys(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLatestLog(t)
+	do(l, "TS.CREATE secret:in; TS.CREATE app:sum; TS.CREATERULE secret:in app:sum AGGREGATION sum 10")
+	do(l, "TS.CREATE app:in; TS.CREATE secret:max; TS.CREATE log:min")
+	do(l, "TS.CREATERULE app:in secret:max AGGREGATION max 10; TS.CREATERULE app:in log:min AGGREGATION min 10")
+	l.SetUser("app", "on", "+@all", "~app:*", "%W~log:*")
+	for key, shown := range map[string]string{"app:sum": "sourceKey", "app:in": "log:min"} {
+		var out reply.Recorder
+		l.Apply([]reply.Sink{&out}, (&logitem.Header{User: "app"}).Append(nil, machinetest.Args([]string{"TS.INFO", key})))
+		if got := out.String(); strings.Contains(got, "secret") || !strings.Contains(got, shown) {
+			t.Errorf("TS.INFO %s: got %s", key, got)
+		}
+	}
+}
+
+func TestFiltersTakeQuotesAndSpaces(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLatestLog(t)
+	for key, value := range map[string]string{"a": "x", "b": "y z", "c": `"q"`, "d": " p", "e": `5"`} {
+		l.Ask("TS.CREATE", key, "LABELS", "g", value, "all", "yes")
+	}
+	const ambiguous, invalid = "exactly as it is written", "failed parsing labels"
+	for filter, answer := range map[string]string{
+		`g="x"`: `~1 "a"`, `g='y z'`: `~1 "b"`, `g=y z`: `~1 "b"`, `g=5"`: `~1 "e"`, `g= p`: `~1 "d"`, `g='"q"'`: `~1 "c"`,
+		`g=(x, y z)`: `~2 "a" "b"`, `g=( "x" ,' p')`: `~2 "a" "d"`, `g='(y z,x)'`: `~2 "a" "b"`, `g!=(x, 'y z', 5")`: `~2 "c" "d"`,
+		`g="q"`: ambiguous, `g!="q"`: ambiguous, `g=(x, p)`: ambiguous,
+		`g=""`: invalid, `g=(x, )`: invalid, `g = x`: "spaces around its operator",
+	} {
+		got := strings.Join(strings.Fields(l.Ask("TS.QUERYINDEX", "all=yes", filter)), " ")
+		if !strings.Contains(got, answer) {
+			t.Errorf("%s: got %s, want %s", filter, got, answer)
+		}
+	}
+}
+
+func TestCorrectionsFollowTheLevel(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewLogAt(t, fsm.LevelProduction)
+	do(l, "TS.CREATE s RETENTION 10 LABELS g x; TS.MADD s 1 1 s 50 1")
+	want(l, `TS.QUERYINDEX g="x"`, "~0")
+	want(l, "TS.DEL s 50 50; TS.GET s", "*2 :1 +1")
+	want(l, withRule+"; TS.ALTER {s}d IGNORE 1000 100; TS.MADD {s} 10 2 {s} 20 3; TS.GET {s}d", "*2 :0 +1")
+}

@@ -94,7 +94,12 @@ const (
 	errPartial    = "ERR TSDB: a group has sent a result that this node cannot read"
 	errMergeWork  = "ERR TSDB: merging the results of the groups needs more work than max-command-work allows"
 	errRemoved    = "ERR TSDB: the series no longer has all samples of that time, so a compaction rule could not update its result. " +
-		"Correct the destination instead"
+		"Correct the destination instead, or delete its results to compute them again"
+	errOtherLabels = "ERR TSDB: a destination of ts-compaction-policy has the results of an earlier source with other labels. " +
+		"Rename or delete it, or change its labels with TS.ALTER"
+	errAmbiguousFilter = "ERR TSDB: a filter has quotes or spaces around a value, but a series has that value exactly as it is written. " +
+		"To select that series, enclose the whole value in quotes"
+	errSpacedFilter  = "ERR TSDB: a filter must not have spaces around its operator"
 	errFixedEncoding = "ERR TSDB: the ENCODING of an existing series cannot be changed"
 	errUnknown       = "ERR TSDB: unknown argument "
 	errOption        = "ERR TSDB: the option "
@@ -114,5 +119,6 @@ func refuse(ctx *call.Context, problem string) {
 	if problem == errArity {
 		problem = call.ErrArity(ctx.Name())
 	}
-	ctx.Fail(problem, errManyLabels, errManyRules, errManyEmpty, errRemoved, errFixedEncoding, errUnknown, errOption, errRuleSlots)
+	ctx.Fail(problem, errManyLabels, errManyRules, errManyEmpty, errRemoved, errFixedEncoding, errUnknown, errOption, errRuleSlots,
+		errOtherLabels, errAmbiguousFilter, errSpacedFilter)
 }

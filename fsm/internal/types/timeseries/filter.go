@@ -19,20 +19,26 @@ type filter []condition
 //	name!=value  name!=(a,b)   it does not have
 //	name!=                     it has the label with any value
 //	name=                      it does not have the label at all
+//
+// From feature level 13 on, a value or a list may be in quotes, and white space around the values of a list is ignored.
 type condition struct {
 	name     string
 	values   []string // sorted and distinct
+	written  []string // the values that have lost quotes or white space, as they were written
 	anyValue bool
 	negated  bool
 }
 
 func (c *condition) isMatcher() bool { return !c.negated && !c.anyValue }
 
-func parseFilter(args words) (f filter, problem string) {
+func parseFilter(args words, legacy bool) (f filter, problem string) {
 	for _, arg := range args {
-		c, ok := parseCondition(string(arg))
+		c, ok := parseCondition(string(arg), legacy)
 		if !ok {
 			return nil, errFilter
+		}
+		if !legacy && strings.HasSuffix(c.name, " ") && bytes.Contains(arg, []byte("= ")) {
+			return nil, errSpacedFilter
 		}
 		f = append(f, c)
 	}
@@ -42,27 +48,74 @@ func parseFilter(args words) (f filter, problem string) {
 	return f, ""
 }
 
-func parseCondition(text string) (c condition, ok bool) {
+func parseCondition(text string, legacy bool) (c condition, ok bool) {
 	name, value, ok := strings.Cut(text, "=")
 	c.name, c.negated = strings.CutSuffix(name, "!")
-	list, isList := strings.CutPrefix(value, "(")
 	switch {
 	case !ok || c.name == "":
 		return c, false
 	case value == "":
 		c.anyValue, c.negated = true, !c.negated
 		return c, true
-	case !isList:
-		c.values = []string{value}
-		return c, true
+	case !legacy && strings.HasPrefix(unquote(value), "("): // no label has a parenthesis
+		value = unquote(value)
 	}
-	list, ok = strings.CutSuffix(list, ")")
-	if list != "" {
-		c.values = strings.Split(list, ",")
+	list, isList := strings.CutPrefix(value, "(")
+	if !isList {
+		c.values = []string{value}
+	} else {
+		list, ok = strings.CutSuffix(list, ")")
+		if list != "" {
+			c.values = strings.Split(list, ",")
+		}
+	}
+	if !legacy {
+		c.unwrapValues(isList)
 	}
 	slices.Sort(c.values)
 	c.values = slices.Compact(c.values)
 	return c, ok && !slices.Contains(c.values, "")
+}
+
+// unwrapValues removes the quotes around the values, and in a list also the white space.
+func (c *condition) unwrapValues(isList bool) {
+	for i, written := range c.values {
+		value := written
+		if isList {
+			value = strings.Trim(value, " \t\r\n")
+		}
+		c.values[i] = unquote(value)
+		if c.values[i] != written {
+			c.written = append(c.written, written)
+		}
+	}
+}
+
+// unquote removes one pair of single or double quotes that encloses a text. There are no escapes.
+func unquote(text string) string {
+	if n := len(text); n >= 2 && text[0] == text[n-1] && (text[0] == '"' || text[0] == '\'') {
+		return text[1 : n-1]
+	}
+	return text
+}
+
+// isAmbiguous reports whether a series has a value as it was written, with its quotes or white space. Redis takes each value literally, so
+// the client may mean that series. Only the keys for which counts returns true are considered.
+func (f filter) isAmbiguous(ctx *call.Context, counts func(key []byte) bool) (found bool) {
+	for _, c := range f {
+		for _, written := range c.written {
+			ctx.Spend(2 * ctx.WorkToFind(len(c.name)+len(written)))
+			ctx.DB.EachTagged(newLabel(c.name, written).tag, func(key string) bool {
+				ctx.Spend(ctx.WorkToFind(len(key)))
+				found = counts([]byte(key))
+				return !found
+			})
+			if found {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // spendLists counts the work and the memory of parsing the lists of values among the command's arguments.

@@ -45,7 +45,7 @@ func TestNewRuleCorrectsResultsWhoseSamplesItHas(t *testing.T) {
 		do(l, "TS.ADD s 11 2; TS.ADD s 1 2")
 
 		// A source can also be loaded again from its beginning.
-		do(l, "DEL s; TS.CREATE s; "+rule+"; TS.ADD s 2 1; TS.ADD s 1 1; TS.ADD s 12 1")
+		do(l, "DEL s; TS.CREATE s; "+rule+"; TS.ADD s 1 1; TS.ADD s 2 1; TS.ADD s 12 1")
 	}
 }
 

@@ -15,16 +15,13 @@ import (
 // Only the source knows the open bucket of a rule. So that its samples are not lost with the source:
 //
 //  1. When a key loses a series, for whatever reason, each destination gets the result of its open bucket, and keeps the bucket as a remnant.
-//  2. If a new rule for the same buckets begins with a later sample of that bucket, it continues the remnant.
-//  3. If it begins with an earlier sample, the source is being loaded again, and the rule computes the bucket anew.
-//
-// In both cases the result leaves the destination while the bucket is open again.
+//  2. A new rule for the same buckets continues the remnant (takeover.go). The result leaves the destination while its bucket is open again.
 
 // A remnant is the open bucket of a source that is gone. It never changes.
 type remnant struct {
 	progress
-	buckets aggregate.Buckets
-	newest  int64 // the time of the source's last sample
+	buckets        aggregate.Buckets
+	oldest, newest int64 // the times of the first sample that the destination's results cover, and of the source's last sample
 }
 
 // sourceRemoved is step 1.
@@ -91,7 +88,7 @@ func (e *edit) closeRules(key []byte, source *series, rules []rule) {
 		}
 		e.writeDest(&r, result, false)
 		if dest.changed {
-			dest.remnant = &remnant{r.open, r.buckets, source.samples.Last().Time}
+			dest.remnant = &remnant{r.open, r.buckets, min(r.origin, source.samples.First().Time), source.samples.Last().Time}
 			e.changesRemnant = true
 			e.relink(dest)
 			e.publish("ts.add:dest", destKey)
@@ -99,31 +96,35 @@ func (e *edit) closeRules(key []byte, source *series, rules []rule) {
 	}
 }
 
-// remnantFor returns the destination's remnant if a rule can take it up, and otherwise nil.
+// remnantFor returns the destination's remnant if a rule can take it up, and otherwise nil. If a client has corrected the remnant's result,
+// that is possible only where the result is all that the aggregator needs to know.
 func (d *draft) remnantFor(r *rule) *remnant {
-	rem := d.remnant
-	if rem == nil || rem.buckets != r.buckets || rem.Kind() != r.open.Kind() || d.samples.Len() == 0 {
+	rem, last := d.remnant, d.samples.Last()
+	switch {
+	case rem == nil || rem.buckets != r.buckets || rem.Kind() != r.open.Kind() || d.samples.Len() == 0 || last.Time != rem.start:
+		return nil
+	case chunk.Bits(last.Value) == chunk.Bits(rem.Value()):
+		return rem
+	}
+	corrected := *rem
+	if !corrected.SetValue(last.Value) {
 		return nil
 	}
-	if last := d.samples.Last(); last.Time != rem.start || chunk.Bits(last.Value) != chunk.Bits(rem.Value()) { // a client has changed it
-		return nil
-	}
-	return rem
+	return &corrected
 }
 
-// continueRemnant is step 2 for a new history. begin is the time of the source's first sample. It reports whether it has continued one.
-func (r *rule) continueRemnant(dest *draft, begin int64) bool {
-	rem := dest.remnantFor(r)
-	if rem == nil || begin <= rem.newest || r.buckets.At(begin).Start != rem.start || r.open.start != noBucket {
-		return false
+// dropRemnants must be called after the samples of a source have changed, and before its rules follow the change.
+func (e *edit) dropRemnants(source *draft) {
+	if !source.resumes {
+		return
 	}
-	r.removed = rem.progress
-	r.horizon = rem.newest + 1
-	return true
+	for i := range source.rules {
+		e.dropRemnant(&source.rules[i], source.samples.Last().Time)
+	}
 }
 
 // dropRemnant drops the remnant of a rule's destination, unless the source is still on its way to that bucket. newest is the time of the
-// newest sample that the source has or is about to get.
+// source's newest sample.
 func (e *edit) dropRemnant(r *rule, newest int64) {
 	dest := e.destOf(r)
 	if dest == nil || dest.remnant == nil {
@@ -133,7 +134,7 @@ func (e *edit) dropRemnant(r *rule, newest int64) {
 	if rem != nil && start < rem.start {
 		return
 	}
-	if rem != nil && start == rem.start {
+	if rem != nil && start == rem.start && r.canReplay(r.buckets.At(newest)) {
 		e.deleteFromDest(r, start, start)
 	}
 	dest.remnant = nil

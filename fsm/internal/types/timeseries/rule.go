@@ -23,6 +23,7 @@ type rule struct {
 	before     progress // open as it was after the last accepted sample that is older than the newest. Only TWA needs it in a closed bucket
 	removed    progress // open as it was after the last accepted sample that the retention has removed
 	horizon    int64    // the samples before this time can no longer change, and those from it on are not in removed
+	origin     int64    // the time of the oldest sample that the results cover and the source lacks, or math.MaxInt64
 }
 
 // A progress is a bucket with the samples that it has had so far.
@@ -87,6 +88,7 @@ func (r *rule) forget(s chunk.Sample) {
 		return
 	}
 	r.horizon = s.Time + 1
+	r.origin = min(r.origin, s.Time)
 	if r.removed.Kind().Accepts(s.Value) {
 		r.removed.advance(s, r.buckets)
 	}
@@ -151,6 +153,7 @@ func (r *rule) reopen(stored aggregate.Source, newest chunk.Sample) {
 func (r *rule) beginHistory(s *series, stored aggregate.Source) {
 	legacy, newest := r.open, s.samples.Last()
 	r.hasHistory = true
+	r.origin = math.MaxInt64
 	r.removed = noProgress(legacy.Kind())
 	r.horizon = min(s.oldest(), s.samples.First().Time)
 	switch b := r.buckets.At(r.horizon); {
@@ -178,31 +181,6 @@ func (r *rule) beginHistory(s *series, stored aggregate.Source) {
 		r.open = r.replay(stored, r.buckets.At(legacy.start), math.MaxInt64)
 		r.before = r.open
 	}
-}
-
-// keepResults moves the horizon of a new history past the results in the destination whose samples the source does not have. An earlier
-// rule, an earlier source or a client has written those, and one late sample would replace a whole result. begin is the time of the
-// source's first sample, or of the one that it is about to get.
-func (r *rule) keepResults(stored, results aggregate.Source, begin int64) {
-	b := r.buckets.At(begin)
-	last, ok := first(results, 0, b.Start, true)
-	if ok && last.Time == b.Start && r.explains(stored, b, last.Value) {
-		last, ok = first(results, 0, b.Start-1, true)
-	}
-	if end := r.buckets.At(last.Time).End(); ok && end > r.horizon {
-		r.removed = r.replay(stored, r.buckets.At(end), -1)
-		r.horizon = end
-	}
-}
-
-// explains reports whether the stored samples give a bucket its result, apart from rounding, or whether the bucket is not closed.
-func (r *rule) explains(stored aggregate.Source, b aggregate.Bucket, result float64) bool {
-	const tolerance = 1e-9
-	if _, isClosed := first(stored, b.End(), math.MaxInt64, false); !isClosed {
-		return true
-	}
-	own, ok := r.closedResult(stored, b)
-	return ok && (own.Value == result || math.Abs(own.Value-result) <= tolerance*math.Abs(result))
 }
 
 // closedResult aggregates a closed bucket again. ok is false if there is nothing to aggregate.

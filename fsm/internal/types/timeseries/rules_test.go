@@ -399,3 +399,32 @@ func TestPolicyResumesItsDestinations(t *testing.T) {
 	do(l, "TS.ADD s 1 1; TS.ADD s 10 2; DEL s; TS.ADD s 20 4; TS.ADD s 30 8")
 	want(l, "TS.RANGE s_SUM_10 - +", "*3 *2 :0 +1 *2 :10 +2 *2 :20 +4")
 }
+
+func TestDestinationIgnoresNoBuckets(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewReplicationLog(t)
+	do(l.Log, withRule+"; TS.ALTER {s}d DUPLICATE_POLICY LAST IGNORE 1000 100; TS.ADD {s} 10 2")
+	l.Sent()
+	l.ExpectStream(`
+		TS.ADD {s} 20 3 → MULTI; TS.ADD {s} 20 3; TS.ADD {s}d 10 2 ON_DUPLICATE first; TS.ADD {s}d 10 2 ON_DUPLICATE last; EXEC`)
+	want(l.Log, "DEL {s}; TS.RANGE {s}d - +", "*3 *2 :0 +1 *2 :10 +2 *2 :20 +3")
+}
+
+// TestHiddenSamplesStayHidden: the retention counts from the newest sample, which TS.DEL may take away, even from a destination.
+func TestHiddenSamplesStayHidden(t *testing.T) {
+	t.Parallel()
+	l := machinetest.NewReplicationLog(t)
+	do(l.Log, "TS.CREATE s RETENTION 10; TS.MADD s 1 1 s 2 1 s 45 1 s 50 1")
+	l.Sent()
+	l.ExpectStream(`
+		TS.DEL s 50 50 → MULTI; TS.DEL s 50 50; TS.DEL s 0 39; EXEC`)
+	want(l.Log, "TS.DEL s - +", ":1")
+	want(l.Log, "TS.RANGE s - +", "*0")
+
+	do(l.Log, "TS.CREATE d; TS.CREATERULE s d AGGREGATION sum 10; TS.MADD s 1 1 s 2 1 s 50 1")
+	want(l.Log, "TS.DEL s 50 50; TS.GET s", "*0")
+	want(l.Log, "TS.ADD s 3 1; TS.RANGE d - + LATEST", "*1 *2 :0 +3")
+
+	do(l.Log, withRule+"; TS.ALTER {s}d RETENTION 10; TS.MADD {s} 50 1 {s} 60 1")
+	want(l.Log, "TS.DEL {s} 60 60; TS.RANGE {s}d - +", "*0")
+}

@@ -38,6 +38,7 @@ func (e *edit) addSample(d *draft, s chunk.Sample, p policy, record func()) (tim
 	d.changed = true
 	record()
 
+	e.dropRemnants(d)
 	e.ctx.Spend(workRule * int64(len(d.rules)))
 	isInserted := d.samples.Len() > count
 	for i := range d.rules {
@@ -62,7 +63,8 @@ func (e *edit) addSample(d *draft, s chunk.Sample, p policy, record func()) (tim
 	return s.Time, ""
 }
 
-// prepareRules must be called before the samples of a draft change at a time. It gives each rule a history.
+// prepareRules must be called before the samples of a draft change at a time. It gives each rule a history. It changes no
+// destination, because the change may still be rejected.
 func (e *edit) prepareRules(d *draft, time int64) {
 	e.checkRules(d)
 	begin := time
@@ -77,18 +79,8 @@ func (e *edit) prepareRules(d *draft, time int64) {
 		}
 		r.beginHistory(&d.series, d.stored(e.ctx))
 		began = true
-		dest := e.destOf(r)
-		if dest == nil {
-			continue
-		}
-		continues := r.continueRemnant(dest, begin)
-		if !continues {
-			r.keepResults(d.stored(e.ctx), dest.stored(e.ctx), begin)
-		}
-	}
-	if d.resumes {
-		for i := range d.rules {
-			e.dropRemnant(&d.rules[i], max(time, d.samples.Last().Time))
+		if dest := e.destOf(r); dest != nil {
+			e.takeOver(d, r, dest, begin)
 		}
 	}
 	if began {
@@ -99,14 +91,30 @@ func (e *edit) prepareRules(d *draft, time int64) {
 }
 
 // mayChange reports whether all rules of a draft can follow a change of the samples from a time on. The retention hides the samples for
-// which they cannot, unless it has been extended or the newest samples were deleted. A command that was accepted elsewhere must not fail.
+// which they cannot, unless it has been extended, the newest samples were deleted, or the rule is new. A command that was accepted elsewhere
+// must not fail.
 func (e *edit) mayChange(d *draft, time int64) bool {
+	if e.ctx.State.Foreign || e.ctx.State.Replaying {
+		return true
+	}
 	for i := range d.rules {
-		if time < d.rules[i].horizon {
-			return e.ctx.State.Foreign || e.ctx.State.Replaying
+		if r := &d.rules[i]; time < r.horizon || e.isCorrected(d, r, time) {
+			return false
 		}
 	}
 	return true
+}
+
+// mayDelete is like mayChange for the range [from, to]. Deleting the newest sample also reopens the bucket of the sample that remains.
+func (e *edit) mayDelete(d *draft, from, to int64) bool {
+	if !e.mayChange(d, from) {
+		return false
+	}
+	if len(d.rules) == 0 || to < d.samples.Last().Time || e.ctx.State.Foreign {
+		return true
+	}
+	remaining, ok := first(d.retained(e.ctx), 0, from-1, true)
+	return !ok || !slices.ContainsFunc(d.rules, func(r rule) bool { return e.isCorrected(d, &r, remaining.Time) })
 }
 
 // setNewest computes the open bucket from rule.before and the newest sample. closes says that the sample has just closed a bucket.
@@ -152,9 +160,10 @@ func (e *edit) update(d *draft, r *rule, from, to int64) {
 	}
 }
 
-// reopen aggregates the bucket of the newest sample again. If that bucket was closed, it takes its result out of the destination.
+// reopen aggregates the bucket of the newest sample again. If that bucket was closed, it takes its result out of the destination. A bucket
+// whose samples are not all known stays closed.
 func (e *edit) reopen(d *draft, r *rule) {
-	if d.samples.Len() == 0 {
+	if d.samples.Len() == 0 || !r.canReplay(r.buckets.At(d.samples.Last().Time)) {
 		r.open = noProgress(r.open.Kind())
 		r.before = r.open
 		return
@@ -194,11 +203,15 @@ func (e *edit) writeDest(r *rule, s chunk.Sample, closes bool) {
 	if d == nil || s.Time < d.oldest() {
 		return
 	}
-	if d.ignores(s, keepLast) {
-		if closes || s == d.samples.Last() {
+	if d.ignores(s, keepLast) { // IGNORE is not for results, but the receivers apply it to a TS.ADD with the policy LAST
+		switch {
+		case s == d.samples.Last() || (closes && isLegacy(e.ctx)):
 			return
+		case isLegacy(e.ctx) || !d.isNewer(s.Time) || math.IsInf(s.Value, 0):
+			e.wholeForFeed = true
+		case e.records():
+			e.recordForDest("TS.ADD", addArgs(d.key, s, keepFirst)...)
 		}
-		e.wholeForFeed = true // TS.ADD would drop the correction
 	}
 	d.put(s, keepLast, e.ctx)
 	d.changed = true
@@ -232,16 +245,25 @@ func (e *edit) deleteSamples(d *draft, from, to int64) (deleted int, problem str
 	}
 	if !isLegacy(e.ctx) && d.samples.Len() > 0 {
 		e.prepareRules(d, min(from, d.samples.Last().Time))
-		if !e.mayChange(d, from) {
+		if !e.mayDelete(d, from, to) {
 			return 0, errRemoved
 		}
 	}
 	last := d.samples.Last().Time
+	hiddenTo, hasHidden := e.removeHidden(d, from, to)
 	deleted = d.samples.Delete(from, to, e.ctx)
 	if deleted == 0 {
 		return 0, ""
 	}
 	d.changed = true
+	if hasHidden && len(d.rules) > 0 {
+		e.wholeForReplicas = true // TS.DEL would take the samples out of the results too
+	} else if hasHidden {
+		e.record("TS.DEL", d.key, call.Decimal(0), call.Decimal(hiddenTo))
+	}
+	if !isLegacy(e.ctx) {
+		e.dropRemnants(d)
+	}
 	for i := range d.rules {
 		r := &d.rules[i]
 		if isLegacy(e.ctx) {
@@ -254,11 +276,28 @@ func (e *edit) deleteSamples(d *draft, from, to int64) (deleted int, problem str
 	return deleted, ""
 }
 
+// removeHidden must be called before the samples in the range [from, to] are deleted. If that includes the newest sample, the retention will
+// begin earlier, so removeHidden removes the samples that it hides now. If there were any, it returns the end of their range.
+func (e *edit) removeHidden(d *draft, from, to int64) (end int64, ok bool) {
+	newest, end := d.samples.Last().Time, d.oldest()-1
+	if isLegacy(e.ctx) || e.ctx.State.Foreign || end < 0 || newest < from || newest > to {
+		return 0, false
+	}
+	return end, d.remove(end, e.ctx) > 0
+}
+
 func (e *edit) deleteFromDest(r *rule, from, to int64) {
 	d := e.destOf(r)
-	if d == nil || d.samples.Delete(from, to, e.ctx) == 0 {
+	if d == nil {
+		return
+	}
+	hiddenTo, hasHidden := e.removeHidden(d, from, to)
+	if d.samples.Delete(from, to, e.ctx) == 0 {
 		return
 	}
 	d.changed = true
 	e.recordForDest("TS.DEL", d.key, call.Decimal(from), call.Decimal(to))
+	if hasHidden {
+		e.recordForDest("TS.DEL", d.key, call.Decimal(0), call.Decimal(hiddenTo))
+	}
 }

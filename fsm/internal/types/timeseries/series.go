@@ -121,6 +121,16 @@ func (s *series) derive() {
 	}
 }
 
+// hasLabels reports whether the series has all the given labels.
+func (s *series) hasLabels(labels []label, work module.Meter) bool {
+	work.Spend(workLabel * int64(len(s.labels)+len(labels)))
+	tags := map[string]bool{}
+	for _, l := range s.labels {
+		tags[l.tag] = true
+	}
+	return !slices.ContainsFunc(labels, func(l label) bool { return !tags[l.tag] })
+}
+
 // oldest returns the lowest timestamp that the retention allows. Older samples count as deleted, and stay until their chunk is removed.
 func (s *series) oldest() int64 {
 	if s.retention == 0 {
@@ -162,18 +172,22 @@ func (s *series) put(next chunk.Sample, p policy, work module.Meter) bool {
 	return true
 }
 
-// trim removes chunks whose samples are all older than a time. The histories of the rules take over their share of the buckets.
+// trim removes chunks whose samples are all older than a time.
 func (s *series) trim(time int64, work module.Meter) {
 	const maxRuleWork = 1 << 20
-	hasHistory, maxSamples := s.hasHistory(), math.MaxInt
-	if hasHistory {
+	maxSamples := math.MaxInt
+	if s.hasHistory() {
 		maxSamples = maxRuleWork / len(s.rules)
 	}
-	end := s.samples.Expired(time, maxSamples)
-	if end < 0 {
-		return
+	if end := s.samples.Expired(time, maxSamples); end >= 0 {
+		s.remove(end, work)
 	}
-	if hasHistory {
+}
+
+// remove removes expired samples up to and including a time, and returns their number. The histories of the rules take over their share of
+// the buckets.
+func (s *series) remove(end int64, work module.Meter) int {
+	if s.hasHistory() {
 		for old := range s.samples.Samples(0, end, false, work) {
 			work.Spend(int64(len(s.rules)))
 			for i := range s.rules {
@@ -183,7 +197,7 @@ func (s *series) trim(time int64, work module.Meter) {
 			}
 		}
 	}
-	s.samples.Delete(0, end, work)
+	return s.samples.Delete(0, end, work)
 }
 
 // stored returns all samples, including those that the retention hides and has not removed yet.

@@ -7,7 +7,7 @@
 //   - Package chunk stores samples, and package aggregate summarizes them. They know nothing of keys.
 //   - series.go and rule.go implement the value, and rdb.go, history.go and pieces.go its formats.
 //   - edit.go lets a command change several series, or none if it is stopped. samples.go has these changes.
-//   - remnant.go saves the open buckets of a source that is removed.
+//   - remnant.go saves the open buckets of a source that is removed, and takeover.go protects the results that a new rule finds in its destination.
 //   - arguments.go, options.go, ranges.go and filter.go parse arguments, and parameters.go declares the defaults.
 //   - cmd_*.go are the handlers, results.go writes their replies, and errors.go has their errors.
 //   - legacy_*.go have the behavior below feature level 13, where it differs.
@@ -100,7 +100,7 @@ func seriesCommands() []*command.Spec {
 		{Name: "ts.createrule", Usage: "sourceKey:key destKey:key AGGREGATION aggregator bucketDuration:integer [alignTimestamp:integer]",
 			Since: "8.0.0", Complexity: "O(N) for N rules", Summary: "Create a rule that aggregates one time series into another",
 			Flags: command.Write, Keys: bothEnds, Handler: call.Handler(createRuleCommand), Replicate: asIs,
-			Differs: "The user needs write access to both keys."},
+			Differs: "The user needs read and write access to the source, and write access to the destination."},
 		{Name: "ts.deleterule", Usage: "sourceKey:key destKey:key", Since: "8.0.0", Complexity: "O(N) for N rules",
 			Summary: "Delete a compaction rule", Flags: command.Write | command.Fast, Keys: bothEnds,
 			Handler: call.Handler(deleteRuleCommand), Replicate: asIs},
@@ -151,7 +151,7 @@ func readCommands() []*command.Spec {
 		{Name: "ts.get", Usage: "key [LATEST]", Since: "8.0.0", Complexity: "O(1)", Summary: "Return the last sample of a time series",
 			Flags: command.ReadOnly | command.Fast, Keys: keys, Handler: call.Handler(getCommand)},
 		{Name: "ts.info", Usage: "key [DEBUG]", Since: "8.0.0", Complexity: "O(N) for N labels and rules", Summary: "Describe a time series",
-			Flags: command.ReadOnly | command.Fast, Keys: keys, Handler: call.Handler(infoCommand)},
+			Flags: command.ReadOnly | command.Fast | command.NamesLinks, Keys: keys, Handler: call.Handler(infoCommand)},
 		{Name: "ts.range", Usage: "key " + usageRange, Since: "8.0.0", Complexity: perSample,
 			Summary: "Return or aggregate the samples in a range of time", Flags: command.ReadOnly, Keys: keys,
 			Handler: call.Handler(func(ctx *call.Context) { answerRange(ctx, false) })},

@@ -229,6 +229,21 @@ func area(p, q chunk.Sample) float64 { return float64((p.Value + q.Value) * span
 
 func span(a, b int64) float64 { return math.Abs(float64(a - b)) }
 
+// SetValue replaces the result of a bucket that is Filled. It returns false if the aggregator could not continue from that value alone.
+func (acc *Accumulator) SetValue(v float64) (ok bool) {
+	switch kind := acc.kind; {
+	case math.IsNaN(v):
+		return false
+	case kind == Min:
+		acc.b = v
+	case kind == Max || kind == Sum || kind == First || kind == Last || kind.counts():
+		acc.a = v
+	default:
+		return false
+	}
+	return true
+}
+
 // Value returns the result. For a bucket that is not Filled, that is 0 for sums and counts, the previous value for Last, and otherwise NaN.
 func (acc *Accumulator) Value() float64 {
 	switch kind := acc.kind; {
