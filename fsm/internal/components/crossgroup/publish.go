@@ -1,7 +1,6 @@
 package crossgroup
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 
@@ -127,11 +126,16 @@ func placeEvents(spec *command.Spec, events []placedRecord, keys [][]byte, posit
 	if len(keys) != len(positions) || len(keys) == 0 {
 		return
 	}
+	indexes := make(map[string][]int, len(keys))
+	for i, key := range keys {
+		indexes[string(key)] = append(indexes[string(key)], i)
+	}
 	current, next := 0, 0
 	for i := range events {
 		class, key := events[i].Event()
-		if ahead := slices.IndexFunc(keys[next:], func(k []byte) bool { return bytes.Equal(k, key) }); ahead >= 0 {
-			current = next + ahead
+		named := indexes[string(key)]
+		if at, _ := slices.BinarySearch(named, next); at < len(named) {
+			current = named[at]
 			next = current
 			if !precedesOwnEvent(spec, class) {
 				next++
