@@ -56,7 +56,8 @@ func TestShortBuffersNeedMemory(t *testing.T) {
 		const starved = "needs more memory than this node has free"
 		expect("a request", clients[1].do("exists "+long), starved)
 		expect("a reply", clients[2].do("get k"), errs.RepliesWithoutMemory)
-		expect("a forwarded write", remote.do("del "+long), starved)
+		expect("a forwarded write", remote.do("set k "+long), starved)
+		expect("a forwarded delete", remote.do("del "+long), ":0")
 		clients[3].expect("multi", "+OK")
 		last := "+QUEUED"
 		for i := 0; i < 200 && last == "+QUEUED"; i++ {

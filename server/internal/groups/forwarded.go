@@ -3,6 +3,7 @@ package groups
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm"
@@ -53,8 +54,10 @@ func (s *Set) HandleForward(ctx context.Context, number int, senderID string, en
 	ctx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
 	if p.Frame.Client != 0 && len(encoded) > output.Prepaid && !s.node.Memory.Take(CopiesOfWrite*int64(len(encoded))) {
-		refusal := resp.AppendError(nil, errs.RequestWithoutMemory)
-		return (&forward.Answer{Outcome: forward.RefusedMemory, Request: p.Frame.Request, Replies: refusal}).Append(nil)
+		if refusal := g.useReserve(&p.Frame, len(encoded)); refusal != nil {
+			return refusal.Append(nil)
+		}
+		defer s.reserveUsed.Add(-int64(len(encoded)))
 	}
 	p.admitHere(ctx, g)
 	sharedVersion := g.Machine.SharedVersion()
@@ -79,6 +82,25 @@ func (s *Set) HandleForward(ctx context.Context, number int, senderID string, en
 	p.Clear()
 	s.forwards.Put(p)
 	return answer
+}
+
+// reserveBytes limits the total size of the frames that a leader without free memory serves at a time. It has room for the longest request
+// that a follower accepts from a client in that state.
+const reserveBytes = 128 << 10
+
+// useReserve lets a frame of size bytes pass although this node has no free memory, because deletes are how users free some. If it returns
+// no refusal, the caller must subtract size from Set.reserveUsed once the frame has been served. It does not wait for its turn, because the
+// frames of all clients would pile up.
+func (g *Copy) useReserve(f *forward.Frame, size int) (refusal *forward.Answer) {
+	mayFree := func(item []byte) bool { return g.Machine.AdmitShort(item, false) != nil }
+	if size > reserveBytes || !slices.ContainsFunc(f.Items, mayFree) {
+		return &forward.Answer{Outcome: forward.RefusedMemory, Request: f.Request, Replies: resp.AppendError(nil, errs.RequestWithoutMemory)}
+	}
+	if used := g.set.reserveUsed.Add(int64(size)); used > reserveBytes {
+		g.set.reserveUsed.Add(-int64(size))
+		return &forward.Answer{Outcome: forward.RefusedFull, Request: f.Request} // the sender retries
+	}
+	return nil
 }
 
 // mayAnswer reports whether this node has the memory to copy replies of the given size into an answer, and whether every member has room to

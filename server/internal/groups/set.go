@@ -40,6 +40,7 @@ type Set struct {
 
 	Controller    atomic.Pointer[controller.Controller] // set before core.Node.Attach
 	forwards      sync.Pool                             // of *Proposal, for HandleForward
+	reserveUsed   atomic.Int64                          // bytes; see Copy.useReserve
 	moment        atomic.Uint64                         // see Moment
 	sharedVersion atomic.Uint64                         // the last version that Share proposed to all data groups, successfully or not
 	tally         tally
