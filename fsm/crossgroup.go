@@ -86,6 +86,9 @@ func ClosePart(id TransactionID, absent int) []byte { return crossgroup.Closing(
 // CancelPop returns the item that keeps a transaction with PartHead.Pops from popping anything, unless its part has begun to run.
 func CancelPop(id TransactionID) []byte { return crossgroup.Cancel(id) }
 
+// ReadmitBundles returns the item that a group's leader must propose after PartNews.Overdrawn, and admit like a write.
+func ReadmitBundles() []byte { return crossgroup.Readmit() }
+
 // AwaitPart registers a waiter. It must be called before the part is proposed, and the caller must call LeavePart afterwards.
 func (m *Machine) AwaitPart(w *PartWaiter) { crossgroup.Of(m.core()).Await(w) }
 
@@ -93,6 +96,10 @@ func (m *Machine) AwaitPart(w *PartWaiter) { crossgroup.Of(m.core()).Await(w) }
 func (m *Machine) PartAccepted(w *PartWaiter, index uint64) {
 	crossgroup.Of(m.core()).Accepted(w, index)
 }
+
+// CommandsLeft returns how many commands have yet to run in the waiter's part, and in the pending parts before it. It returns 0 if the part
+// is not pending.
+func (m *Machine) CommandsLeft(w *PartWaiter) int { return crossgroup.Of(m.core()).CommandsLeft(w) }
 
 // LeavePart removes a waiter, and returns what is known about its part.
 func (m *Machine) LeavePart(w *PartWaiter) PartOutcome { return crossgroup.Of(m.core()).Leave(w) }

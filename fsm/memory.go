@@ -14,7 +14,11 @@ type MemoryUse = keyspace.MemoryUse
 // Used returns how many bytes the data took after the last entry.
 func (m *Machine) Used() int64 { return m.core().Used() }
 
-// DataBytes is like Used, but returns the size that Apply compares with Limits.Share. It leaves out what differs between nodes.
+// Charged returns the part of Used that counts toward maxmemory. No keys are evicted for the parts of a long command that stores nothing, or
+// for the commands of pending transactions.
+func (m *Machine) Charged() int64 { return m.core().Charged() }
+
+// DataBytes is like Charged, but returns the size that Apply compares with Limits.Share. It leaves out what differs between nodes.
 func (m *Machine) DataBytes() int64 { return m.core().DataBytes() }
 
 // Overdraft returns how many bytes commands such as COPY have stored beyond Limits.Share, while keys could be evicted. It is a running
@@ -61,6 +65,9 @@ type Eviction = eviction.Chooser
 func (m *Machine) Choose(ev *Eviction, elapsed int64, seed uint64, need int64) (victims []Victim) {
 	return evictions.Choose(m.core(), ev, elapsed, seed, need)
 }
+
+// MayEvictLater reports whether need bytes may be freed once the pending transactions have released their keys, which Choose passes over.
+func (m *Machine) MayEvictLater(need int64) bool { return evictions.MayEvictLater(m.core(), need) }
 
 // Evict returns the item that deletes keys of a database to free memory.
 func Evict(db int, keys [][]byte) []byte { return evictions.Evict(db, keys) }

@@ -34,6 +34,9 @@ type Victim struct {
 // the victims that have not been passed to Done yet, so that no key is chosen twice. It is used by one goroutine at a time. The zero value
 // is ready to use.
 type Chooser struct {
+	// IsHeld, if not nil, reports whether a key cannot be evicted at the moment. Choose passes over such keys.
+	IsHeld func(db int, key []byte) bool
+
 	pool   []candidate // sorted by score; the best candidate is last
 	policy Policy      // the policy under which the pool was filled
 	chosen map[databaseKey]bool
@@ -94,8 +97,6 @@ func (c *Chooser) Done(victims []Victim) {
 	}
 }
 
-func (c *Chooser) has(db int, key []byte) bool { return c.chosen[databaseKey{db, string(key)}] }
-
 // sampling holds the state of one call to Choose.
 type sampling struct {
 	Config
@@ -103,6 +104,11 @@ type sampling struct {
 	databases []*keyspace.Database
 	random    random.Source
 	now       int64
+}
+
+// skips reports whether a key has been chosen already, or cannot be evicted at the moment.
+func (s *sampling) skips(db int, key []byte) bool {
+	return s.chosen[databaseKey{db, string(key)}] || (s.IsHeld != nil && s.IsHeld(db, key))
 }
 
 // next chooses a victim.
@@ -129,7 +135,7 @@ func (s *sampling) next() (Victim, bool) {
 
 // victim returns a key as a victim, if it may be evicted and still has at least the given score.
 func (s *sampling) victim(number int, key []byte, score uint64) (Victim, bool) {
-	if number >= len(s.databases) || s.has(number, key) {
+	if number >= len(s.databases) || s.skips(number, key) {
 		return Victim{}, false
 	}
 	db := s.databases[number]
@@ -215,7 +221,7 @@ func (s *sampling) neighbours(number int, db *keyspace.Database, samples int) {
 func (s *sampling) soonest(number int, db *keyspace.Database) {
 	left := poolSize
 	db.EachExpiring(func(ref keyspace.Ref) bool {
-		if !s.has(number, db.Key(ref)) {
+		if !s.skips(number, db.Key(ref)) {
 			s.consider(number, db, ref)
 			left--
 		}
@@ -228,7 +234,7 @@ func (s *sampling) consider(number int, db *keyspace.Database, ref keyspace.Ref)
 	score := s.score(ref)
 	key := db.Key(ref)
 	noRoom := len(s.pool) == poolSize && score <= s.pool[0].score
-	if noRoom || db.Paused(ref) || s.has(number, key) || s.pooled(number, key) {
+	if noRoom || db.Paused(ref) || s.skips(number, key) || s.pooled(number, key) {
 		return
 	}
 	if len(s.pool) == poolSize {

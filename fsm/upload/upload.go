@@ -40,6 +40,8 @@ type Part struct {
 	Size   int64 // size of the whole upload, in bytes
 	Offset int64 // offset of Data in the upload
 	Data   []byte
+	// Passing, if set in the first part, says that the item stores nothing; see Set.PassingBytes.
+	Passing bool
 	// Ballast, if set in the first part, prepares memory for a copy of the upload; see the type ballast. It may differ between nodes.
 	Ballast bool
 }
@@ -56,6 +58,7 @@ type upload struct {
 	data     []byte // the parts so far. Only appending changes it, so a View can use it without a copy
 	checksum uint32 // checksum of data
 	views    int    // number of views that use data
+	passing  bool   // see Part.Passing
 	ballast  *ballast
 }
 
@@ -93,7 +96,7 @@ func (s *Set) Add(p Part, now, limit int64) error {
 			return err
 		}
 		i = len(s.uploads)
-		s.uploads = append(s.uploads, &upload{id: p.ID, size: p.Size, ballast: newBallast(p)})
+		s.uploads = append(s.uploads, &upload{id: p.ID, size: p.Size, passing: p.Passing, ballast: newBallast(p)})
 	}
 	u := s.uploads[i]
 	end := p.Offset + int64(len(p.Data))
@@ -188,6 +191,16 @@ func (s *Set) Bytes() (n int64) {
 	return n
 }
 
+// PassingBytes is like Bytes, but counts only the uploads of items that store nothing.
+func (s *Set) PassingBytes() (n int64) {
+	for _, u := range s.uploads {
+		if u.passing {
+			n += u.received()
+		}
+	}
+	return n
+}
+
 // A View is a Set as it was when Freeze was called. It can be encoded while the Set changes.
 type View struct {
 	frozen    Set
@@ -224,7 +237,11 @@ func (s *Set) Encode(writeHead, writePart func(text string)) {
 	for _, u := range s.uploads {
 		b := wire.AppendBytes(nil, u.id)
 		b = binary.AppendUvarint(b, uint64(u.size))
-		writeHead(string(binary.AppendUvarint(b, uint64(u.deadline))))
+		b = binary.AppendUvarint(b, uint64(u.deadline))
+		if u.passing {
+			b = append(b, 1)
+		}
+		writeHead(string(b))
 		for p := range slices.Chunk(u.data, encodedPart) {
 			writePart(string(p))
 		}
@@ -235,6 +252,9 @@ func (s *Set) Encode(writeHead, writePart func(text string)) {
 func (s *Set) DecodeHead(text string) error {
 	r := wire.NewReader([]byte(text))
 	u := &upload{id: string(r.Bytes()), size: int64(r.Uvarint()), deadline: int64(r.Uvarint())}
+	if r.Len() > 0 {
+		u.passing = r.Byte() == 1
+	}
 	if !r.Done() || u.size <= 0 || u.deadline <= 0 || len(s.uploads) >= MaxCount || s.index(u.id) >= 0 {
 		return errors.New("an upload is damaged, or comes twice")
 	}

@@ -44,7 +44,7 @@ func (hc *hostedCopy) report(ctx context.Context, g *clustermap.Group) error {
 	if v.Leader != hc.NodeID || v.Term < g.Status.Term {
 		return nil
 	}
-	current := clustermap.Status{Term: v.Term, Leader: hc.NodeID, Bytes: hc.copy.Machine.Used(), Sealed: hc.copy.Machine.Ownership().Sealed}
+	current := clustermap.Status{Term: v.Term, Leader: hc.NodeID, Bytes: hc.copy.Machine.Charged(), Sealed: hc.copy.Machine.Ownership().Sealed}
 	for _, m := range v.Members {
 		if m.Voter {
 			current.Voters = append(current.Voters, m.ID)

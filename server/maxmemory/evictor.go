@@ -38,6 +38,8 @@ type Config struct {
 	Leads   func() bool  // reports whether this node leads
 	// Overdraft is fsm.Machine.Overdraft. It may be nil.
 	Overdraft func() int64
+	// MayEvictLater is fsm.Machine.MayEvictLater. It may be nil.
+	MayEvictLater func(need int64) bool
 	// ClockLag returns how many ms the machine's clock is behind the present time in the log. Leave it nil if the machine measures that
 	// itself (fsm.Machine.SetClockLag).
 	ClockLag func() int64
@@ -184,6 +186,9 @@ func (ev *Evictor) excess() int64 {
 
 // choose chooses victims until there are enough, or until limit has passed since started. It returns false if it runs out of keys to evict
 // first. The caller holds ev.mu.
+//
+// Keys that transactions hold count as victims that will be chosen later. A writer must not wait for them: it may be bringing the part or the
+// message that those transactions need.
 func (ev *Evictor) choose(started time.Time, limit time.Duration) bool {
 	for {
 		need := ev.excess()
@@ -197,7 +202,7 @@ func (ev *Evictor) choose(started time.Time, limit time.Duration) bool {
 		}
 		victims := ev.c.Machine.Choose(&ev.chosen, elapsed, rand.Uint64(), need)
 		if len(victims) == 0 {
-			return false
+			return ev.c.MayEvictLater != nil && ev.c.MayEvictLater(need)
 		}
 		for _, v := range victims {
 			ev.bytes += v.Bytes

@@ -60,7 +60,7 @@ func (g *Growth) Spare(st *state.State) int64 {
 	if !g.ReliesOnEvictions(st) || !st.Settings.Data.Eviction.Policy.Volatile() {
 		return UnlimitedRoom
 	}
-	return g.Share - st.DataBytes() + st.ExpiringBytes()
+	return g.Share - st.DataBytes() + st.PassingBytes() + st.ExpiringBytes()
 }
 
 // Overdraws reports whether added bytes would cause evictions in vain, given a result of Spare. Without keys to evict that cannot happen,

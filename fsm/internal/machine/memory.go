@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/redraftdb/redraft/fsm/internal/headroom"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
@@ -20,6 +21,7 @@ type memory struct {
 	room   atomic.Int64       // bytes
 	untidy atomic.Bool        // there is work for Tidy
 
+	charged     atomic.Int64 // bytes
 	unallocated atomic.Int64 // bytes
 	latent      atomic.Int64 // bytes
 	expiring    atomic.Int64 // bytes
@@ -58,8 +60,13 @@ func (m *Machine) measure() {
 	}
 	m.state.MeasureMemory(&m.memory.use)
 	m.memory.room.Store(room)
-	m.memory.data.Store(m.state.DataBytes())
-	m.memory.used.Store(m.memory.use.Used())
+	used, passing := m.memory.use.Used(), int64(0)
+	if headroom.Evicts(m.state) {
+		passing = m.state.PassingBytes()
+	}
+	m.memory.data.Store(m.state.DataBytes() - passing)
+	m.memory.used.Store(used)
+	m.memory.charged.Store(used - passing)
 	m.memory.unallocated.Store(unallocated)
 	m.memory.latent.Store(latent)
 	m.memory.expiring.Store(m.state.ExpiringBytes())
@@ -75,7 +82,11 @@ func (m *Machine) Room() int64 { return m.memory.room.Load() }
 // freed yet. It takes no lock.
 func (m *Machine) Used() int64 { return m.memory.used.Load() }
 
-// DataBytes is like Used, but returns the size that Apply compares with the leader's limits (state.State.DataBytes).
+// Charged returns the part of Used that counts toward maxmemory. While keys are evicted, it leaves out state.State.PassingBytes. It takes no
+// lock.
+func (m *Machine) Charged() int64 { return m.memory.charged.Load() }
+
+// DataBytes is like Charged, but returns the size that Apply compares with the leader's limits (state.State.DataBytes).
 func (m *Machine) DataBytes() int64 { return m.memory.data.Load() }
 
 // ExpiringBytes returns the part of Used that the keys with a TTL take. It takes no lock.

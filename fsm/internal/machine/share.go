@@ -1,8 +1,10 @@
 package machine
 
 import (
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
+	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
 // This file keeps writes to maxmemory while the leader evicts keys. Package headroom has the rules.
@@ -52,6 +54,13 @@ func (m *Machine) countGrowth(bytes int64) {
 	prepaid := min(bytes, e.prepaid)
 	e.prepaid -= prepaid
 	m.CountOverdraft(bytes - prepaid)
+}
+
+// CountCall must be called when a script has got room for a command that stores its arguments. They may be copies of other values.
+func (m *Machine) CountCall(spec *command.Spec, args [][]byte) {
+	if m.entry.Growth.Share != 0 && !spec.Is(command.Amplifies) {
+		m.countGrowth(int64(logitem.Size(args)))
+	}
 }
 
 // CountOverdraft records that a command has stored bytes that its item does not contain, while the data exceeds the share.

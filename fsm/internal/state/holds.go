@@ -3,7 +3,7 @@ package state
 import "github.com/redraftdb/redraft/fsm/command"
 
 // Holds are the keys of database 0 that pending transactions have reserved (package crossgroup). Other commands on these keys are refused,
-// and the keys neither expire nor are evicted.
+// and the keys do not expire.
 type Holds interface {
 	// HoldsKey reports whether a command must wait before it uses a key: before it changes the key if write is set, and otherwise before it
 	// reads the key.
@@ -13,6 +13,8 @@ type Holds interface {
 	HoldsSlot(slot uint16) bool
 	// Pins reports whether a pending transaction has already looked at a key, so that not even a blocked client may change it.
 	Pins(slot uint16, key []byte) bool
+	// Protects reports whether a key must not be evicted.
+	Protects(slot uint16, key []byte) bool
 }
 
 // These numbers take the place of a slot, for what a transaction can hold besides keys of database 0. Each has one key, which is empty.
@@ -24,6 +26,11 @@ const (
 // IsHeld reports whether a pending transaction holds a key, for any use.
 func (st *State) IsHeld(db int, key []byte) bool {
 	return st.Holds != nil && db == 0 && st.Holds.HoldsKey(command.Slot(key), key, true)
+}
+
+// IsProtected reports whether a pending transaction keeps a key from being evicted.
+func (st *State) IsProtected(db int, key []byte) bool {
+	return st.Holds != nil && db == 0 && st.Holds.Protects(command.Slot(key), key)
 }
 
 // MayRefuse reports whether commands must be checked before they run, because some slots are not served or some keys are held.

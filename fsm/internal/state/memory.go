@@ -31,6 +31,16 @@ func (st *State) ExpiringBytes() (size int64) {
 	return size
 }
 
+// PassingBytes returns the share of DataBytes for which no keys are evicted; see Section.PassingBytes.
+func (st *State) PassingBytes() (size int64) {
+	for i := range st.schema.Sections {
+		if bytes := st.schema.Sections[i].PassingBytes; bytes != nil {
+			size += bytes(st)
+		}
+	}
+	return size
+}
+
 // EstimatedBytes returns the share of DataBytes that is only an estimate.
 func (st *State) EstimatedBytes() (size int64) {
 	for i := range st.schema.Sections {

@@ -40,6 +40,9 @@ type Section struct {
 
 	// Bytes returns the size that counts toward the leader's limit on growth. It must be the same on all nodes.
 	Bytes func(st *State) int64
+	// PassingBytes returns the share of Bytes that only waits for a command to run, and for which no keys are evicted. It must be the same on
+	// all nodes.
+	PassingBytes func(st *State) int64
 	// EstimatedBytes returns the share of Bytes that is only an estimate. Whatever an item of an entry adds to this share counts
 	// twice toward the limit.
 	EstimatedBytes func(st *State) int64

@@ -57,11 +57,13 @@ type Courier struct {
 	broken     atomic.Int64
 	resumed    atomic.Bool // see fsm.PartNews
 	rolledBack atomic.Bool // likewise
+	overdrawn  atomic.Bool // likewise
 
 	// Only Run uses these.
 	links         map[int]*link
 	results       chan result
 	trimming      bool
+	readmitting   bool
 	untrimmed     int                // bytes of the deliveries since the last trim
 	stopComparing context.CancelFunc // ends the goroutines of compareHistories; may be nil
 }
@@ -76,16 +78,20 @@ type link struct {
 	failures   int
 }
 
-// A result is the outcome of a delivery, or of trimming.
+// A result is the outcome of a delivery, or of a proposal to the courier's own group.
 type result struct {
-	group   int // ownGroup for trimming
+	group   int // or afterTrim or afterReadmit
 	next    uint64
 	trim    []byte // nil if the delivery has failed
 	bytes   int    // of a delivery that has arrived
 	forgets bool   // the result is that of forget
 }
 
-const ownGroup = -1
+// The values of result.group that are not groups.
+const (
+	afterTrim    = -1
+	afterReadmit = -2
+)
 
 // NewCourier returns the courier of a group. The caller must pass the machine's news to Tell.
 func NewCourier(c CourierConfig) *Courier {
@@ -100,6 +106,9 @@ func (c *Courier) Tell(news fsm.PartNews) {
 	}
 	if news.Resumed {
 		c.resumed.Store(true)
+	}
+	if news.Overdrawn {
+		c.overdrawn.Store(true)
 	}
 	if news.RolledBack {
 		c.rolledBack.Store(true)
@@ -122,6 +131,7 @@ func (c *Courier) Run(ctx context.Context) {
 		if c.c.Leads() {
 			c.compareHistories(ctx)
 			c.dispatch(ctx, backlogs)
+			c.readmit(ctx)
 		} else {
 			for _, l := range c.links {
 				l.mayOverlap = false
@@ -234,7 +244,7 @@ func (c *Courier) start(ctx context.Context, timeout time.Duration, propose func
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		r := propose(limited)
 		cancel()
-		if r.trim == nil {
+		if r.trim == nil && r.group != afterReadmit {
 			sleep(ctx, retryAfter)
 		}
 		select {
@@ -276,8 +286,12 @@ func (c *Courier) forget(ctx context.Context, group int, abandoned bool) result 
 }
 
 func (c *Courier) note(r result) {
-	if r.group == ownGroup {
+	switch r.group {
+	case afterTrim:
 		c.trimming = false
+		return
+	case afterReadmit:
+		c.readmitting = false
 		return
 	}
 	l := c.links[r.group]
@@ -318,6 +332,18 @@ func (c *Courier) trim(ctx context.Context) {
 	c.untrimmed = 0
 	c.start(ctx, firstTimeout, func(ctx context.Context) result {
 		_, _, _ = c.c.Propose(ctx, c.c.Group, items...) // after a failure, the messages are still there
-		return result{group: ownGroup}
+		return result{group: afterTrim}
+	})
+}
+
+// readmit lets the bundles continue that wait for evictions. The proposal itself waits for those.
+func (c *Courier) readmit(ctx context.Context) {
+	if c.readmitting || !c.overdrawn.Swap(false) {
+		return
+	}
+	c.readmitting = true
+	c.start(ctx, longestTimeout, func(ctx context.Context) result {
+		_, _, _ = c.c.Propose(ctx, c.c.Group, fsm.ReadmitBundles()) // after a failure, the machine repeats its news
+		return result{group: afterReadmit}
 	})
 }

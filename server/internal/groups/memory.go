@@ -46,14 +46,23 @@ func (s *Set) usedWithoutClients() int64 {
 	return used
 }
 
+// chargedWithoutClients is like usedWithoutClients, but counts only what keys may be evicted for; see fsm.Machine.Charged.
+func (s *Set) chargedWithoutClients() int64 {
+	charged := s.node.Stats.MemoryAtStart + s.node.Machine.Charged()
+	for _, g := range s.dataCopies() {
+		charged += g.Machine.Charged()
+	}
+	return charged
+}
+
 // GroupBytes returns the size of a group's data: the size of this node's copy, or the size that the leader reported. A copy that is still
 // catching up will grow to the reported size.
 func (s *Set) GroupBytes(mapped *clustermap.Group) int64 {
 	if g := s.Hosted(mapped.Number); g != nil {
-		return g.Machine.Used()
+		return g.Machine.Charged()
 	}
 	if g := s.CopyOf(mapped.Number); g != nil {
-		return max(g.Machine.Used(), mapped.Status.Bytes)
+		return max(g.Machine.Charged(), mapped.Status.Bytes)
 	}
 	return mapped.Status.Bytes
 }
@@ -61,7 +70,7 @@ func (s *Set) GroupBytes(mapped *clustermap.Group) int64 {
 // lastingBytes is like GroupBytes, but leaves out the keys with a TTL.
 func (s *Set) lastingBytes(mapped *clustermap.Group) int64 {
 	if g := s.Hosted(mapped.Number); g != nil {
-		return g.Machine.Used() - g.Machine.ExpiringBytes()
+		return g.Machine.Charged() - g.Machine.ExpiringBytes()
 	}
 	return mapped.Status.Bytes - mapped.Status.Expiring
 }
@@ -77,15 +86,15 @@ func (g *Copy) memoryLeftWith(limit int64, sizeOf func(*clustermap.Group) int64)
 	if m := g.node.ClusterMap(); m.IsSpread() {
 		if mapped := m.Group(g.Number); mapped != nil {
 			share, free := maxmemory.Share(m, mapped, limit-g.node.Stats.MemoryAtStart-g.clientMemory(), sizeOf)
-			return share - g.Machine.Used(), free
+			return share - g.Machine.Charged(), free
 		}
 	}
-	free = limit - g.set.usedWithoutClients() - g.clientMemory()
+	free = limit - g.set.chargedWithoutClients() - g.clientMemory()
 	return free, free
 }
 
 // clientMemory returns the memory of clients that counts toward maxmemory. No keys are evicted for a long request while it arrives, because
-// it may turn out too long to be stored. Its parts count once they are in the log.
+// it may turn out too long to be stored. Its parts count once they are in the log, unless it stores nothing.
 func (g *Copy) clientMemory() int64 {
 	if g.Machine.EvictionPolicy() == eviction.NoEviction {
 		return g.node.Stats.ClientMemory.Load()
@@ -161,10 +170,11 @@ func (g *Copy) newEvictor() *maxmemory.Evictor {
 			growth, _ := g.memoryLeft(limit)
 			return limit - growth
 		},
-		Leads:     g.Leads,
-		SortInUse: (&victimCheck{copy: g}).sortInUse,
-		Overdraft: g.Machine.Overdraft,
-		Propose:   g.proposeEvictions,
+		Leads:         g.Leads,
+		SortInUse:     (&victimCheck{copy: g}).sortInUse,
+		Overdraft:     g.Machine.Overdraft,
+		MayEvictLater: g.Machine.MayEvictLater,
+		Propose:       g.proposeEvictions,
 	})
 }
 

@@ -3,6 +3,7 @@ package router
 import (
 	"context"
 	"encoding/binary"
+	"math"
 	"slices"
 	"time"
 
@@ -244,19 +245,13 @@ func (t *copyTarget) awaitTurn() {
 	c, turn := t.client, t.turn
 	if !core.IsClosed(turn.done) {
 		started := time.Now()
-		ctx := c.Deadline.Begin(time.Until(turn.until))
 		input := c.inputWatcher(true)
 		input.Watch()
-		select {
-		case <-turn.done:
-		case <-t.copy.Ctx.Done():
-		case <-ctx.Done():
-		}
+		timedOut := t.awaitQueue()
 		input.Unwatch()
-		if ctx.Err() == context.DeadlineExceeded {
+		if timedOut {
 			c.Delays.Add(started)
 		}
-		c.Deadline.End()
 	}
 	switch t.leaveTurn() {
 	case fsm.PartRan:
@@ -269,6 +264,34 @@ func (t *copyTarget) awaitTurn() {
 		t.rejectTurn()
 	default:
 		t.loseTurn()
+	}
+}
+
+// awaitQueue waits until the turn is done, or its time is up. It extends that time as long as the queue advances: a bundle may wait for
+// evictions many times, and large loans go one after the other.
+func (t *copyTarget) awaitQueue() (timedOut bool) {
+	c, turn := t.client, t.turn
+	interval := c.node.Settings.RequestTimeout() / 2
+	for left := math.MaxInt; ; {
+		ctx := c.Deadline.Begin(min(interval, time.Until(turn.until)))
+		select {
+		case <-turn.done:
+		case <-t.copy.Ctx.Done():
+		case <-ctx.Done():
+		}
+		timedOut = ctx.Err() == context.DeadlineExceeded
+		c.Deadline.End()
+		if !timedOut {
+			return false
+		}
+		before := left
+		left = t.copy.Machine.CommandsLeft(&turn.waiter)
+		if left < before && time.Until(turn.until) < interval {
+			turn.until = time.Now().Add(interval)
+		}
+		if !time.Now().Before(turn.until) {
+			return true
+		}
 	}
 }
 

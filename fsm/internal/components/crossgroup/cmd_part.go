@@ -32,7 +32,7 @@ func commands() []*command.Spec {
 		Handler: machine.Handler(partCommand),
 		Hooks: machine.ItemHooks{Check: checkPart, Items: func(args [][]byte) [][]byte { return args[firstCommandArg:] },
 			CarriesShortage: true, Unlimited: true}}
-	return append(messageCommands(), part)
+	return append(messageCommands(), part, readmitSpec())
 }
 
 // DraftPart returns the item that proposes a part. head is the result of Head.Append. author may be nil.
@@ -187,7 +187,7 @@ func partCommand(ctx *machine.Context) {
 	}
 	holds, served := p.holds(m)
 	ctx.Spend(call.WorkStore * int64(len(holds)))
-	if !served || s.isDraining(st.Ownership, holds) || p.readsTooMuch(m, holds) || p.copiesTooMuch(m) {
+	if !served || s.isDraining(st.Ownership, holds) || p.readsTooMuch(m, holds) {
 		machine.RefuseSlot(ctx.Out)
 		return
 	}
@@ -215,8 +215,7 @@ func partCommand(ctx *machine.Context) {
 		machine.RefuseSlot(ctx.Out)
 		return
 	}
-	p.limit, p.tokenLimit, p.shortage = entry.Growth.Limit, entry.Growth.TokenLimit, entry.Shortage
-	p.share = entry.Growth.Share
+	p.takeLimits(entry)
 	if inFlight := s.queue.MessageBytes(); inFlight >= largeLoanBytes && st.Level >= call.LevelDefaults && p.runsBorrowed(m.Group()) {
 		p.promised = inFlight
 	}
@@ -224,6 +223,14 @@ func partCommand(ctx *machine.Context) {
 	s.publishHolds(st)
 	Of(m).proposed(p.head.ID)
 	ctx.Out.Status("OK")
+}
+
+// takeLimits gives the part the limits with which the leader has proposed the current item.
+func (p *part) takeLimits(entry *machine.Entry) {
+	p.limit = entry.Growth.Limit
+	p.tokenLimit = entry.Growth.TokenLimit
+	p.share = entry.Growth.Share
+	p.shortage = entry.Shortage
 }
 
 // isDraining reports whether a slot of the holds is about to be frozen.

@@ -29,11 +29,12 @@ func Component() machine.Component {
 		Name:     "crossgroup",
 		Commands: commands,
 		Section: state.Section{
-			New:    func(*state.State) any { return newSection() },
-			Fields: []state.Field{{Name: fieldName, Load: load}},
-			Freeze: freeze,
-			Loaded: adoptRules,
-			Bytes:  func(st *state.State) int64 { return sectionOf(st).bytes() },
+			New:          func(*state.State) any { return newSection() },
+			Fields:       []state.Field{{Name: fieldName, Load: load}},
+			Freeze:       freeze,
+			Loaded:       adoptRules,
+			Bytes:        func(st *state.State) int64 { return sectionOf(st).bytes() },
+			PassingBytes: func(st *state.State) int64 { return sectionOf(st).partBytes },
 		},
 		Attach: func(m *machine.Machine) machine.Instance {
 			c := &CrossGroup{machine: m, ctx: m.NewContext(), waiters: map[ID]*Waiter{}}
@@ -138,9 +139,10 @@ func (c *CrossGroup) unfinished() bool {
 
 // News says what an entry has done that the group's leader must act on.
 type News struct {
-	Messages bool // the outboxes have messages, which may be new
-	Ended    bool // a part has ended whose client is not waiting at this node
-	Broken   int  // how many transactions were dropped that may have run in other groups
+	Messages  bool // the outboxes have messages, which may be new
+	Ended     bool // a part has ended whose client is not waiting at this node
+	Broken    int  // how many transactions were dropped that may have run in other groups
+	Overdrawn bool // a bundle waits for the item of Readmit
 
 	Resumed    bool // the entry is the first after a change of term, so the other groups need a Comparison
 	RolledBack bool // another group has lost a state on which this one depends. That counts in Broken too

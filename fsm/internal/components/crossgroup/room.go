@@ -176,31 +176,3 @@ func (p *parsed) refusalOfLongWrites(m *machine.Machine) (problem string) {
 	}
 	return ""
 }
-
-// copiesTooMuch reports whether the part is a bundle whose commands may take the data far beyond maxmemory. Its keys are held until it ends,
-// so they could not be evicted for each other. The sizes are only estimates, because a bundle that is refused runs in smaller pieces.
-func (p *parsed) copiesTooMuch(m *machine.Machine) bool {
-	st, growth := m.State(), &m.Entry().Growth
-	if !p.head.Bundle || len(p.commands) == 1 || !growth.ReliesOnEvictions(st) {
-		return false
-	}
-	const newValue = 256 << 10 // the guess for a filter or a bitmap, in bytes
-	total := int64(0)
-	for _, item := range p.commands {
-		spec, args, h := commandIn(m, item)
-		if !spec.Is(command.Amplifies) || !spec.Is(command.DenyOOM) {
-			continue
-		}
-		keys, _ := spec.AppendKeyRefs(nil, args)
-		for _, key := range keys {
-			ref, found := st.Databases[h.DB].Find(args[key.Index])
-			switch isSource := key.Flags&command.RO != 0; {
-			case found && isSource:
-				total += st.Databases[h.DB].Size(ref)
-			case !found && (isSource || len(keys) == 1): // an earlier command may create the source
-				total += newValue
-			}
-		}
-	}
-	return total > growth.AllowedOverdraft() && st.DataBytes()+total > growth.Share
-}

@@ -170,7 +170,7 @@ func (r *runner) run() agreement.Progress {
 		r.perform()
 	}
 	for p.next < len(p.commands) {
-		if (p.waiting && !r.hasMessages(p.head.step(p.next))) || r.awaitsTurnToLend() {
+		if (p.waiting && !r.hasMessages(p.head.step(p.next))) || r.awaitsTurnToLend() || r.awaitsEvictions() {
 			m.EndUnit()
 			return agreement.Waiting
 		}
@@ -246,6 +246,7 @@ func (r *runner) runCommand() {
 	entry.Shortage = p.shortage
 	r.ctx.Budget = p.budget
 
+	overdraft := st.Overdraft
 	step := p.head.step(p.next)
 	begins := step != nil && step.Kind != Split && !p.waiting
 	r.gather(func() {
@@ -257,6 +258,9 @@ func (r *runner) runCommand() {
 		}
 	})
 
+	if p.head.Bundle {
+		r.section().overdraft += st.Overdraft - overdraft
+	}
 	entry.Work += p.budget - r.ctx.Budget
 	p.budget = max(0, r.ctx.Budget)
 	entry.Author = nil
@@ -305,6 +309,8 @@ func (r *runner) complete(out reply.Sink) {
 		machine.RefuseSlot(out)
 	case s == nil && p.cancelled:
 		out.Error(Cancelled)
+	case r.lacksMemory():
+		out.Error(headroom.ErrOOM)
 	case r.hasFurtherSlots():
 		out.Error(SlotsArrived)
 	case p.writesAllKeys(r.machine):

@@ -21,6 +21,7 @@ type section struct {
 	queue     *agreement.Queue
 	parts     map[ID]*part // of the pending transactions
 	partBytes int64        // the size of their items
+	overdraft int64        // bytes that bundles have stored beyond maxmemory since they were last readmitted (overdraft.go)
 
 	draining uint64         // the number of an attempt to move slots that waits for their keys to be released, or 0
 	broken   uint64         // see Status.Broken
@@ -117,6 +118,9 @@ func freeze(st *state.State) state.Frozen {
 	for _, group := range slices.Sorted(maps.Keys(s.testimonies)) {
 		later = append(later, s.testimonies[group].append(appendNumbers([]byte{fieldTestimony}, int64(group))))
 	}
+	if s.overdraft != 0 {
+		later = append(later, appendNumbers([]byte{fieldOverdraft}, s.overdraft))
+	}
 	isNew := s.queue.IsNew() && len(s.depends) == 0 && len(s.received) == 0 && s.pause == (pause{}) && s.broken == 0 && s.draining == 0
 	if isNew && len(later) == 0 {
 		return state.Frozen{}
@@ -157,6 +161,7 @@ const (
 	fieldPart      = 'p'
 	fieldHistory   = 'h'
 	fieldTestimony = 't'
+	fieldOverdraft = 'o'
 )
 
 // append is like rules.append.
@@ -188,6 +193,8 @@ func load(st *state.State, value []byte) error {
 		err = s.readPart(&r)
 	case kind == fieldHistory:
 		s.history = readHistory(&r)
+	case kind == fieldOverdraft:
+		s.overdraft = readInt(&r)
 	case kind == fieldTestimony:
 		group := int(readInt(&r))
 		s.testimonies[group], err = readTestimony(&r)

@@ -161,7 +161,7 @@ func TestSuite(t *testing.T) {
 		p.propose(0, headOf(2, crossgroup.Step{Kind: crossgroup.Borrowed, Groups: both, Keys: []int{1}}), "LMOVE a b LEFT LEFT")
 		checkFormats(t, p)
 		l.Apply(crossgroup.Pause("backup"))
-		l.Apply(crossgroup.Resume("backup"))
+		l.Apply(crossgroup.Resume("backup"), crossgroup.Readmit())
 		p.exchange(t)
 		p[1].Want("LINDEX b 0", `"1"`)
 

@@ -70,6 +70,9 @@ func (t *trial) HoldsSlot(uint16) bool { return t.stage == running }
 // Pins implements state.Holds.
 func (t *trial) Pins(uint16, []byte) bool { return true }
 
+// Protects implements state.Holds.
+func (t *trial) Protects(uint16, []byte) bool { return true }
+
 // resultFor returns the result for the loan of a key while the command runs, and nil otherwise.
 func (t *trial) resultFor(key []byte) *result {
 	if i, declared := t.lender[string(key)]; declared && t.stage == running {

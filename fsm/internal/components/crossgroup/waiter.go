@@ -54,6 +54,22 @@ func (c *CrossGroup) Leave(w *Waiter) Outcome {
 	return w.outcome
 }
 
+// CommandsLeft returns how many commands have yet to run in the waiter's part, and in the pending parts before it. It returns 0 if the part
+// is not pending.
+func (c *CrossGroup) CommandsLeft(w *Waiter) (n int) {
+	c.machine.RLock()
+	defer c.machine.RUnlock()
+	s := c.section()
+	for t := range s.queue.Pending() {
+		p := s.parts[t.ID]
+		n += len(p.commands) - p.next
+		if t.ID == w.ID {
+			return n
+		}
+	}
+	return 0
+}
+
 // proposed is called when the current entry has accepted a part.
 func (c *CrossGroup) proposed(id ID) {
 	if w := c.waiters[id]; w != nil {

@@ -20,7 +20,8 @@ func evictCommands() []*command.Spec {
 }
 
 // Evict returns the item that deletes keys of a database to free memory. When it is applied, the item skips keys that have lost their TTL
-// in the meantime and are therefore protected by the policy. It also skips held keys, and keys in slots that are frozen or not owned.
+// in the meantime and are therefore protected by the policy. It also skips keys that a transaction protects, and keys in slots that are
+// frozen or not owned.
 func Evict(db int, keys [][]byte) []byte {
 	return logitem.Append(nil, db, append([][]byte{[]byte(nameEvict)}, keys...))
 }
@@ -32,7 +33,7 @@ func evictCommand(ctx *machine.Context) {
 	}
 	n := 0
 	for _, key := range ctx.Args[1:] {
-		if !ctx.State.Serves(ctx.DBNumber, key, true) || ctx.State.IsHeld(ctx.DBNumber, key) {
+		if !ctx.State.Serves(ctx.DBNumber, key, true) || ctx.State.IsProtected(ctx.DBNumber, key) {
 			continue
 		}
 		ref, found := ctx.LookupWrite(key)

@@ -55,5 +55,22 @@ func Choose(m *machine.Machine, chooser *eviction.Chooser, elapsed int64, seed u
 	if st.Following() || st.Settings.Data.ImportMode {
 		return nil
 	}
+	chooser.IsHeld = st.IsProtected
+	defer func() { chooser.IsHeld = nil }() // it must not keep a replaced state in memory
 	return chooser.Choose(st.Databases, st.Settings.Data.Eviction, st.Clock+m.Elapsed(elapsed), seed, bytesNeeded)
+}
+
+// MayEvictLater reports whether transactions are pending, and bytesNeeded bytes may be freed once they have ended. Call it if Choose has
+// found no keys.
+func MayEvictLater(m *machine.Machine, bytesNeeded int64) bool {
+	m.RLock()
+	defer m.RUnlock()
+	st := m.State()
+	switch policy := Policy(&st.Settings); {
+	case st.Holds == nil || st.Following() || policy == eviction.NoEviction:
+		return false
+	case policy.Volatile():
+		return bytesNeeded <= st.ExpiringBytes()
+	}
+	return bytesNeeded <= st.DataBytes()
 }

@@ -146,6 +146,7 @@ func (h *Host) refusal(spec *command.Spec, args [][]byte) string {
 	if !allowed {
 		return h.overLimit(growth.Refusal())
 	}
+	h.ctx.Machine.CountCall(spec, args)
 	return ""
 }
 

@@ -42,7 +42,14 @@ const (
 	classScript = "script" // from call.LevelDefaults on
 	classWrites = "writes" // any other write, or a script below that level
 	classOther  = "other"  // for example PUBLISH
+
+	classMessage = "message" // from call.LevelDefaults on: a message of more than harmlessBytes. It is admitted like classGrows
 )
+
+// storesNothing reports whether the memory of an upload is free again once its item has run.
+func storesNothing(class string) bool {
+	return class == classWrites || class == classOther || class == classMessage
+}
 
 // optionalArg returns args[i], or nil if there is no such argument.
 func optionalArg(args [][]byte, i int) []byte {
@@ -98,7 +105,9 @@ func partCommand(ctx *machine.Context) {
 			ctx.Out.Error(headroom.ErrNeverFits(size))
 			return
 		}
-		p.Ballast = offset == 0 && string(optionalArg(ctx.Args, 5)) == classGrows && Of(ctx.Machine).wantsBallast(p)
+		class := string(optionalArg(ctx.Args, 5))
+		p.Passing = ctx.State.Level >= call.LevelDefaults && storesNothing(class)
+		p.Ballast = offset == 0 && class == classGrows && Of(ctx.Machine).wantsBallast(p)
 		limit := MaxBytes(&ctx.State.Settings)
 		if offset == 0 && ctx.Machine.Group() != 0 && machine.BeginsSharedItem(p.Data) {
 			// The shared state is exempt from the limit. Otherwise a data group could not even receive a higher limit.

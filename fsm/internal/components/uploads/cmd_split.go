@@ -53,11 +53,16 @@ func uploadClass(m *machine.Machine, whole *logitem.Draft, size int) string {
 		return anyCommand(m, whole, func(spec *command.Spec, args [][]byte) bool { return m.CommandHasFlag(spec, args, flag) })
 	}
 	isScript := func(spec *command.Spec, _ [][]byte) bool { return spec.Script != 0 }
-	freesNothing := func(spec *command.Spec, _ [][]byte) bool { return spec.Script != 0 || spec.Is(command.PubSub) }
+	isMessage := func(spec *command.Spec, _ [][]byte) bool { return spec.Is(command.PubSub) }
 	switch {
 	case !m.HasLevel(call.LevelSizes):
 		return ""
-	case has(command.DenyOOM), size > harmlessBytes && anyCommand(m, whole, freesNothing):
+	case has(command.DenyOOM), size > harmlessBytes && anyCommand(m, whole, isScript):
+		return classGrows
+	case size > harmlessBytes && anyCommand(m, whole, isMessage):
+		if m.HasLevel(call.LevelDefaults) {
+			return classMessage
+		}
 		return classGrows
 	case m.HasLevel(call.LevelDefaults) && anyCommand(m, whole, isScript) && has(command.Write):
 		return classScript

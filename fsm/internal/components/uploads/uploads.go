@@ -39,8 +39,9 @@ func Component() machine.Component {
 				{Name: fieldUpload, Load: func(st *state.State, value []byte) error { return setOf(st).DecodeHead(string(value)) }},
 				{Name: fieldPart, Load: func(st *state.State, value []byte) error { return setOf(st).DecodePart(string(value)) }},
 			},
-			Freeze: freeze,
-			Bytes:  func(st *state.State) int64 { return setOf(st).Bytes() },
+			Freeze:       freeze,
+			Bytes:        func(st *state.State) int64 { return setOf(st).Bytes() },
+			PassingBytes: func(st *state.State) int64 { return setOf(st).PassingBytes() },
 		},
 		Attach: func(m *machine.Machine) machine.Instance { return &Uploads{machine: m} },
 	}

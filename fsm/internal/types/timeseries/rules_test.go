@@ -283,6 +283,7 @@ func TestRulesKeepTheirSlot(t *testing.T) {
 type heldKey string
 
 func (k heldKey) HoldsKey(_ uint16, key []byte, _ bool) bool { return string(key) == string(k) }
+func (k heldKey) Protects(uint16, []byte) bool               { return false }
 func (k heldKey) HoldsSlot(slot uint16) bool                 { return slot == command.Slot([]byte(k)) }
 func (k heldKey) Pins(uint16, []byte) bool                   { return false }
 

@@ -98,3 +98,51 @@ func TestCopiesAcrossGroupsWaitForEvictions(t *testing.T) {
 		}
 	})
 }
+
+// TestBundlesWaitForEvictions: a pipeline across groups keeps to maxmemory even if nobody can tell beforehand how much it stores.
+func TestBundlesWaitForEvictions(t *testing.T) {
+	const commands = 60
+	harness.Simulated(t, func(t *harness.T) {
+		p := newPlace(t, t.StartSpread(4, harness.AvoidElections()...), "bundles")
+		c := p.connect(p.node)
+		limit := p.usedMemory() + 8<<20
+		c.run(fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", limit), "OK")
+		const script = "EVAL redis.call('setrange',KEYS[1],999999,'x');return({ok='OK'}) 1 %s"
+		c.run(fmt.Sprintf(script, "@first"), "OK", fmt.Sprintf(script, "#first"), "OK") // the nodes learn that it writes
+		for _, format := range []string{script, "CMS.INITBYDIM %s 750000 1"} {
+			for _, n := range []int{8, commands} {
+				var lines []string
+				for i := range n {
+					lines = append(lines, fmt.Sprintf(format, fmt.Sprint("@#"[i%2:][:1], format[:3], n, "-", i)))
+				}
+				c.send(lines...)
+				most := 0
+				for range lines {
+					c.expect("OK")
+					most = max(most, p.usedMemory())
+				}
+				if most > limit+9<<20 {
+					t.Errorf("%d times %.13s took the memory to %d bytes, with a limit of %d", n, format, most, limit)
+				}
+			}
+		}
+	})
+}
+
+// TestLongRequestsEvictNothing: a command that stores nothing costs no keys, even if it is longer than maxmemory.
+func TestLongRequestsEvictNothing(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		p := newPlace(t, t.StartSpread(4, harness.AvoidElections()...), "long")
+		c := p.connect(p.node)
+		c.run("SET @kept value", "OK", "SET #kept value", "OK")
+		c.run(fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", p.usedMemory()+1<<20), "OK")
+		long := strings.Repeat("x", 4<<20)
+		for _, line := range []string{"DEL @" + long, "DEL #" + long, "DEL @" + long + " #" + long, "PUBLISH channel " + long} {
+			p.node.Must(strings.Fields(p.keys.Replace(line))...)
+			if left := p.node.Must("DBSIZE"); fmt.Sprint(left) != "2" {
+				t.Errorf("%.8s of %d bytes has left %v of 2 keys", line, len(line), left)
+			}
+			c.run("SET @kept value", "OK", "SET #kept value", "OK")
+		}
+	})
+}
