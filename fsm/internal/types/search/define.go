@@ -68,6 +68,7 @@ func spendParsing(ctx *call.Context, args [][]byte) {
 // defaultsFor returns what a new definition takes from the cluster. An index of another server keeps that server's rules.
 func defaultsFor(ctx *call.Context) schema.Defaults {
 	d := schema.Defaults{Analysis: schema.RedisAnalysis(), Basic: ctx.State.Level < call.LevelProduction}
+	d.LooseNaN = ctx.State.Level < call.LevelDefaults
 	if !d.Basic && !ctx.State.Foreign {
 		values := &machine.ContextOf(ctx).State.Settings
 		d.Analysis = schema.Analysis{
@@ -84,7 +85,7 @@ func defaultsFor(ctx *call.Context) schema.Defaults {
 // does not apply this cluster's defaults.
 func replicateCreate(ctx *call.Context) {
 	args := ctx.Args[1:]
-	if x := indexesFor(ctx).Named(string(args[0])); x != nil && x.Definition().Analysis != schema.RedisAnalysis() {
+	if x := indexesFor(ctx).Named(string(args[0])); x != nil && x.Definition().HasOwnRules() {
 		args = x.Definition().Args()
 	}
 	send(ctx, ctx.Spec.Name, args...)
@@ -93,7 +94,11 @@ func replicateCreate(ctx *call.Context) {
 func createCommand(ctx *call.Context) {
 	spendParsing(ctx, ctx.Args)
 	indexes := indexesFor(ctx)
-	def, err := schema.Create(ctx.Args[1:], defaultsFor(ctx))
+	defaults := defaultsFor(ctx)
+	def, err := schema.Create(ctx.Args[1:], defaults)
+	if err == nil && def.Condition != nil && !defaults.LooseNaN && !ctx.State.Foreign {
+		def.StrictNaN = true
+	}
 	switch {
 	case ctx.DBNumber != 0:
 		ctx.Out.Error(errCreateDatabase)

@@ -140,3 +140,19 @@ func TestSortableStringsMatchInAnyCase(t *testing.T) {
 		t.Errorf("the reply has changed below its level: %s", got)
 	}
 }
+
+// TestIndexFilterWithNaN: an index keeps the rule with which it was created.
+func TestIndexFilterWithNaN(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[uint64]string{fsm.LevelProduction: "*1 :2", fsm.LevelDefaults: "*1 :1"} {
+		l := machinetest.NewLogAt(t, level)
+		l.Says("OK", "FT.CREATE i FILTER @price>=100 SCHEMA city TAG")
+		l.Says(":", "HSET a city Berlin price 200")
+		l.Says(":", "HSET b city Rome price nan")
+		l.Restart()
+		l.Says(":", "HSET b city Paris")
+		if got := flatReply(l, "FT.SEARCH i * LIMIT 0 0"); got != want {
+			t.Errorf("level %d: got %s, want %s", level, got, want)
+		}
+	}
+}

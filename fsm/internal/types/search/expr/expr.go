@@ -51,10 +51,11 @@ func (e *Expr) EvalLegacy(values []Value, m module.Meter) (Value, error) {
 	return ev.eval(e.root)
 }
 
-// Matches reports whether e is true for a document. Unlike in EvalLegacy, a comparison with a missing value is false, and so is a
+// Matches reports whether e is true for a document. Unlike in Eval, a comparison with a missing value is false, and so is a
 // missing operand of && and ||. If there is an error, the document does not match. The work is bounded even if m has no limit.
-func (e *Expr) Matches(values []Value, m module.Meter) bool {
-	ev := evaluation{values: values, meter: m, lenient: true, legacy: true}
+// Without strictNaN, NaN is equal to every number.
+func (e *Expr) Matches(values []Value, strictNaN bool, m module.Meter) bool {
+	ev := evaluation{values: values, meter: m, lenient: true, legacy: !strictNaN}
 	v, err := ev.eval(e.root)
 	return err == nil && v.IsTrue()
 }

@@ -134,7 +134,7 @@ func TestMatches(t *testing.T) {
 	for text, want := range map[string]bool{
 		"@absent == 1 || @n == 7": true, "@absent != 1": false, "!(@absent == 1)": true, "@absent || 1": true, "@s + 1 || 1": false,
 	} {
-		if e := mustParse(t, text); e.Matches(valuesOf(e), new(module.Tally)) != want {
+		if e := mustParse(t, text); e.Matches(valuesOf(e), false, new(module.Tally)) != want {
 			t.Errorf("%s: want %v", text, want)
 		}
 	}

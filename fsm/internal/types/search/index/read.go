@@ -113,7 +113,7 @@ func (r *reader) passesFilter(key string) (passes bool, err error) {
 				values[i] = r.property(schema.Source{Identifier: name}, false)
 			}
 		}
-		passes = condition.Matches(values, &r.quota.paths)
+		passes = condition.Matches(values, r.def.StrictNaN, &r.quota.paths)
 	})
 	return passes, err
 }

@@ -21,6 +21,9 @@ type Analysis struct {
 // RedisAnalysis returns the rules of Redis with its default configuration.
 func RedisAnalysis() Analysis { return Analysis{MinStemmed: 4, MinPhonetic: 3, ValueGap: 100} }
 
+// HasOwnRules reports whether Redis would index other documents or terms.
+func (d *Definition) HasOwnRules() bool { return d.Analysis != RedisAnalysis() || d.StrictNaN }
+
 // MaxValueGap limits Analysis.ValueGap, so that the positions of a document with a million values fit in 31 bits.
 const MaxValueGap = 1000
 

@@ -12,8 +12,9 @@ type arguments struct {
 	rest [][]byte
 	err  error
 
-	basic  bool // see Defaults.Basic
-	stored bool // the arguments come from Definition.Args
+	basic    bool // see Defaults.Basic
+	looseNaN bool // see Defaults.LooseNaN
+	stored   bool // the arguments come from Definition.Args
 }
 
 func newArguments(args [][]byte) *arguments {

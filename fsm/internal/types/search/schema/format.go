@@ -18,6 +18,9 @@ func (d *Definition) Args() [][]byte {
 	if d.Filter != "" {
 		c.add("FILTER", d.Filter)
 	}
+	if d.StrictNaN {
+		c.add("STRICTNAN")
+	}
 	c.add("LANGUAGE", d.Language.String(), "SCORE", text.FormatNumber(d.Score))
 	for _, p := range d.properties() {
 		if p.source.Identifier != "" {

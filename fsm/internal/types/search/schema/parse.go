@@ -16,12 +16,15 @@ type Defaults struct {
 	Analysis
 	// Basic rejects the options that feature level 12 has added.
 	Basic bool
+	// LooseNaN rejects the option STRICTNAN, which needs feature level 13.
+	LooseNaN bool
 }
 
 // Create reads the arguments that follow FT.CREATE. An error's text is the complete reply to the client.
 func Create(args [][]byte, defaults Defaults) (*Definition, error) {
 	a := newArguments(args)
 	a.basic = defaults.Basic
+	a.looseNaN = defaults.Basic || defaults.LooseNaN
 	return parse(a, defaults.Analysis)
 }
 
@@ -108,6 +111,8 @@ func (d *Definition) parseOption(a *arguments) {
 		a.requireLevel("ASYNC")
 	case !a.basic && a.accept("NOSCOREIDX"): // obsolete
 	case !a.basic && d.Analysis.parseOption(a):
+	case !a.looseNaN && a.accept("STRICTNAN"):
+		d.StrictNaN = true
 	default:
 		a.fail(errUnknownArgument.With(a.rest[0]))
 	}

@@ -30,6 +30,7 @@ type Definition struct {
 	Prefixes  []string   // prefixes of the covered keys; at least one, which may be empty
 	Filter    string     // an expression that a document must satisfy; empty for none
 	Condition *expr.Expr // the parsed Filter, or nil
+	StrictNaN bool       // in Filter, NaN equals no number. It is stored, because a rebuilt index must have the same documents
 	Fields    []Field
 
 	Language text.Language // for a document that has no LanguageField
