@@ -289,7 +289,7 @@ func (cl *Cluster) covers(caller session.Caller, slot int) bool {
 // inSlot sets a subcommand's InCopy hook, which calls writeReply on a node that stores the slot. The subcommand's first argument must be a
 // slot.
 func inSlot(writeReply func(m *fsm.Machine, u *acl.User, slot uint16, args [][]byte, out reply.Sink), spec *command.Spec) *command.Spec {
-	spec.Hooks = session.Hooks{InCopy: func(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
+	spec.Hooks = session.Hooks{Affects: session.LaterWrites, InCopy: func(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
 		n, _ := fsm.ParseInt(call.Args[2])
 		slot := uint16(n) % command.Slots
 		c.ReadSlot(g, c.ReadLevel(g.Leads()), int(slot), out, func() { writeReply(g.Machine, c.Rights.Rules, slot, call.Args, out) })

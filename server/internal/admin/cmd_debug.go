@@ -30,11 +30,20 @@ func (dbg *Debug) Commands() []*command.Spec {
 		{Name: "debug", Usage: "subcommand [arg [arg ...]]", Summary: "Debug the server", Since: "1.0.0", Group: "server",
 			Complexity: "Depends on subcommand.",
 			Flags:      command.Admin | command.NoScript | command.Loading | command.Stale | command.Protected | command.SysCmd,
-			Handler:    session.Handler(dbg.debugCommand), Hooks: session.Hooks{InCopy: debugInCopy},
+			Handler:    session.Handler(dbg.debugCommand), Hooks: session.Hooks{InCopy: debugInCopy, Affects: debugAffects},
 			InScript: fsm.DebugInScript,
 			Differs: "SLEEP suspends only this node's clients. RELOAD and LOADAOF write and read a snapshot in memory, on this node. " +
 				"Subcommands that would have no effect are not supported. DEBUG HELP lists the others."},
 	}
+}
+
+// debugAffects is the session.Hooks.Affects of DEBUG.
+func debugAffects(caller session.Caller, args [][]byte) func(later *command.Spec) bool {
+	switch strings.ToLower(string(args[1])) {
+	case "digest", "digest-value", "object":
+		return session.LaterWrites(caller, args)
+	}
+	return nil
 }
 
 // debugSubcommand is a subcommand of DEBUG.

@@ -236,6 +236,12 @@ func OutOfOrder(first, second string) string {
 	return "ERR '" + first + "' cannot take effect before '" + second + "' inside a transaction; send it before MULTI, or make it the last command"
 }
 
+// Reasons why EXEC refuses a transaction whose messages, which follow its reply, the client could not read.
+const (
+	ProtocolWithMessages = "ERR the protocol of a client that gets messages cannot change inside a transaction; send HELLO before MULTI"
+	UnsubscribedMessages = "ERR in RESP2, a transaction cannot end the last subscription after publishing to it; unsubscribe after EXEC"
+)
+
 // ExecRefused is the error for an EXEC that was refused before it ran; text is the reason.
 func ExecRefused(text string) string {
 	return "EXECABORT Transaction discarded because of: " + strings.TrimPrefix(text, "ERR ")

@@ -17,7 +17,7 @@ func (rep *Reporter) InfoCommands() []*command.Spec {
 		{Name: "info", Usage: "[section [section ...]]", Summary: "Get information and statistics about the server", Since: "1.0.0",
 			Group: "server", Complexity: "O(1)", Flags: command.Loading | command.Stale, Categories: command.CatDangerous,
 			Tips:    []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-			Handler: session.Handler(rep.infoCommand), InScript: fsm.InfoInScript},
+			Handler: session.Handler(rep.infoCommand), InScript: fsm.InfoInScript, Hooks: session.Hooks{Observes: rep.observeKeys}},
 	}
 }
 
@@ -34,6 +34,7 @@ type section struct {
 	lines  func(v *view, line func(name, value string))
 	extra  bool // shown by "all" and "everything" only
 	costly bool // shown only if the client names it
+	ofKeys bool // it describes the keys, so its place in a transaction matters
 	// later, if not nil, adds the lines that Redis 7.0 lacks, if redis-version selects a version that has them.
 	later func(v *view, line func(name, value string))
 	// prepare, if not nil, collects the data that only this section needs. present, if not nil, reports whether to show the section.
@@ -59,8 +60,8 @@ func (rep *Reporter) sections() []section {
 		{title: "Latencystats", lines: latencystatsLines, extra: true},
 		{title: "Cluster", fields: []field{{"cluster_enabled",
 			func(v *view) string { return yesNo(v.caller.Client().Options.Clustered) }}}},
-		{title: "Keyspace", lines: keyspaceLines, prepare: rep.countKeys},
-		{title: "Keysizes", lines: keysizesLines, costly: true},
+		{title: "Keyspace", lines: keyspaceLines, prepare: rep.countKeys, ofKeys: true},
+		{title: "Keysizes", lines: keysizesLines, costly: true, ofKeys: true},
 		{title: "History", lines: rep.History.lines, costly: true},
 		{title: "Migration", lines: migrationLines},
 		{title: "Raft", fields: raftFields(), lines: digestLines},
@@ -71,53 +72,76 @@ func (rep *Reporter) sections() []section {
 	}
 }
 
-// wantedSections parses the arguments of INFO: the sections given by name, and whether "default" or "all" was among them. No arguments
-// means "default".
-func wantedSections(args [][]byte) (names []string, defaults, all bool) {
-	for _, a := range args {
-		name := strings.ToLower(string(a))
-		switch name {
-		case "default":
-			defaults = true
-		case "all", "everything":
-			all = true
-		default:
-			names = append(names, name)
-		}
+// wantedSections returns the sections that the arguments of INFO select. No arguments means "default".
+func (rep *Reporter) wantedSections(args [][]byte) []section {
+	var names []string
+	for _, a := range args[1:] {
+		names = append(names, strings.ToLower(string(a)))
 	}
-	return names, defaults || len(args) == 0, all
+	defaults := len(names) == 0 || slices.Contains(names, "default")
+	all := slices.Contains(names, "all") || slices.Contains(names, "everything")
+	return slices.DeleteFunc(rep.sections(), func(section section) bool {
+		byDefault := defaults && !section.extra
+		implied := !section.costly && (all || byDefault)
+		return !implied && !slices.Contains(names, strings.ToLower(section.title))
+	})
 }
 
 func (rep *Reporter) infoCommand(caller session.Caller, args [][]byte, out reply.Sink) {
+	rep.writeInfo(caller, args, nil, out)
+}
+
+// observeKeys is the session.Hooks.Observes of INFO.
+func (rep *Reporter) observeKeys(caller session.Caller, args [][]byte) session.Handler {
+	sections := slices.DeleteFunc(rep.wantedSections(args), func(section section) bool { return !section.ofKeys })
+	if len(sections) == 0 {
+		return nil
+	}
+	v := rep.currentView(caller)
+	observed := map[string]string{}
+	for _, section := range sections {
+		observed[section.title] = section.text(v)
+	}
+	return func(caller session.Caller, args [][]byte, out reply.Sink) { rep.writeInfo(caller, args, observed, out) }
+}
+
+// currentView returns a view of a state that is as recent as the caller's reads require, if that is possible.
+func (rep *Reporter) currentView(caller session.Caller) *view {
+	isCurrent := caller.AwaitState()
+	v := rep.viewFor(caller)
+	v.incomplete = !isCurrent
+	return v
+}
+
+// writeInfo writes the reply to INFO. observed has the texts of the sections that were made earlier, by title.
+func (rep *Reporter) writeInfo(caller session.Caller, args [][]byte, observed map[string]string, out reply.Sink) {
 	if len(args) == 1 {
 		caller.NoteInfo()
 	}
-	names, defaults, all := wantedSections(args[1:])
 	v := &view{reporter: rep, caller: caller}
-	if defaults || all || !slices.Equal(names, []string{"overview"}) { // INFO overview must not wait for a leader or a machine
-		isCurrent := caller.AwaitState()
-		v = rep.viewFor(caller)
-		v.incomplete = !isCurrent
+	onlyOverview := len(args) == 2 && command.IsWord(args[1], "OVERVIEW") // it must not wait for a leader or a machine
+	if !onlyOverview {
+		v = rep.currentView(caller)
+	}
+	var texts []string
+	for _, section := range rep.wantedSections(args) {
+		if text, isObserved := observed[section.title]; isObserved {
+			texts = append(texts, text)
+		} else if section.present == nil || section.present(v) {
+			texts = append(texts, section.text(v))
+		}
+	}
+	out.Verbatim("txt", strings.Join(texts, "\r\n"))
+}
+
+// text returns the title and the lines of a section.
+func (section *section) text(v *view) string {
+	if section.prepare != nil {
+		section.prepare(v.caller, v)
 	}
 	var b strings.Builder
-	for _, section := range rep.sections() {
-		byDefault := defaults && !section.extra
-		implied := !section.costly && (all || byDefault)
-		if !implied && !slices.Contains(names, strings.ToLower(section.title)) {
-			continue
-		}
-		if section.present != nil && !section.present(v) {
-			continue
-		}
-		if section.prepare != nil {
-			section.prepare(caller, v)
-		}
-		if b.Len() > 0 {
-			b.WriteString("\r\n")
-		}
-		section.write(&b, v)
-	}
-	out.Verbatim("txt", b.String())
+	section.write(&b, v)
+	return b.String()
 }
 
 func (section *section) write(b *strings.Builder, v *view) {

@@ -21,7 +21,8 @@ func AuthCommands() []*command.Spec {
 		{Name: "hello", Usage: "arguments=[protover [AUTH username password] [SETNAME clientname]]",
 			Summary: "Handshake with Redis", Since: "6.0.0", Group: "connection", Complexity: "O(1)", Flags: flags,
 			Handler: handler(helloCommand),
-			Hooks:   Hooks{Secrets: func(args [][]byte) []int { return AppendSecretsAfter(nil, args, "AUTH", 2) }, logsIn: helloLogin}},
+			Hooks: Hooks{Secrets: func(args [][]byte) []int { return AppendSecretsAfter(nil, args, "AUTH", 2) }, logsIn: helloLogin,
+				protocol: helloProtocol}},
 	}
 }
 
@@ -36,6 +37,14 @@ func authLogin(args [][]byte) (user, password []byte, ok bool) {
 func helloLogin(args [][]byte) (user, password []byte, ok bool) {
 	g, problem := parseHello(args, 0)
 	return g.user, g.password, problem == "" && g.user != nil
+}
+
+func helloProtocol(args [][]byte, current int) int {
+	g, problem := parseHello(args, current)
+	if problem != "" {
+		return current
+	}
+	return g.protocol
 }
 
 func authCommand(s *session, args [][]byte, out reply.Sink) {

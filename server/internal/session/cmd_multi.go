@@ -94,6 +94,7 @@ func execCommand(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	s.executeMulti(&t, args)
+	s.dropStrayMessages(&t)
 	s.caching.next = false // even if a CLIENT CACHING in the transaction set it
 }
 

@@ -30,6 +30,7 @@ type transaction struct {
 	reportsUse bool // a command in the queue has commands.Info.ReportsUse
 
 	reserved []plannedSubscription // what EXEC reserves, in this order; see reservation
+	protocol int                   // the version of RESP in which the commands on data reply; see planProtocol
 }
 
 // longQueue is the queue length above which the session hands off (turnLock.handOff) before it works on the whole queue, so as not to hold
@@ -44,6 +45,9 @@ type queued struct {
 
 	verdict acl.Decision // the ACL decision at EXEC
 	refused string       // the error reply if the user may no longer run the command
+
+	willFail bool    // see foreseeChange
+	observed Handler // replaces the command's handler, if not nil; see Hooks.Observes
 
 	asksUse bool // the reply is corrected by what the other nodes have said; see keyUses
 }
@@ -201,16 +205,26 @@ func (s *session) executeMulti(t *transaction, args [][]byte) {
 	s.askUsesOf(t)
 	reserved := s.reserve(t, &data)
 	defer reserved.end()
-	call := s.client.Execute(data)
+	call := s.executeIn(t.protocol, data)
 	reserved.release(output.IsArray(call.Reply))
 	if output.IsArray(call.Reply) || call.Failure != "" {
 		s.recorder.logWholeDatabaseWrites(call)
 	}
-	if !output.IsArray(call.Reply) {
-		s.out.WriteReply(call.Reply) // a null, because a watched key has changed, or an error
-		return
+	switch {
+	case output.IsArray(call.Reply):
+		s.answerMulti(t, call.Queue, call.Reply[output.ReplyHead(call.Reply):])
+	case output.IsNull(call.Reply): // a watched key has changed
+		s.out.NullArray()
+	default:
+		s.out.WriteReply(call.Reply)
 	}
-	s.answerMulti(t, call.Queue, call.Reply[output.ReplyHead(call.Reply):])
+}
+
+// executeIn runs the data commands of a transaction, with replies in the given version of RESP.
+func (s *session) executeIn(protocol int, data router.Call) *router.Call {
+	defer s.out.SetProtocol(s.out.Protocol())
+	s.out.SetProtocol(protocol)
+	return s.client.Execute(data)
 }
 
 // answerMulti writes the reply to EXEC. calls are the commands on data, which have already run, and replies holds their concatenated
@@ -228,8 +242,10 @@ func (s *session) answerMulti(t *transaction, calls []router.Call, replies []byt
 		switch {
 		case q.refused != "":
 			s.refuseQueued(q)
+		case q.observed != nil:
+			s.runTimed(q.Info, q.args, q.observed.run)
 		case q.Route == commands.OnSession:
-			s.runTimed(q.Info, q.args)
+			s.runTimed(q.Info, q.args, s.host.rules[q.Index].run)
 		default:
 			n := resp.ReplyLen(replies)
 			reply := replies[:n]

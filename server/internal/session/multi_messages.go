@@ -116,6 +116,9 @@ func (s *session) planSubscriptions(t *transaction) (problem string) {
 			plan.counted = true
 		}
 	}
+	if problem == "" && plan.getsOwn && !s.out.RESP3() && !plan.endsSubscribed() {
+		return errs.UnsubscribedMessages
+	}
 	t.reserved = plan.reserved
 	for _, made := range plan.made {
 		if plan.active[made.kind][made.name] {
@@ -131,6 +134,7 @@ type subscriptionPlan struct {
 	queue   []queued
 	active  [pubsub.Kinds]map[string]bool
 	counted bool // a command so far counts subscribers, and must not count the reservations of later ones
+	getsOwn bool // a command on data may publish to a subscription that the transaction makes
 
 	reserved []plannedSubscription // the subscriptions that cover the commands on data
 	made     []plannedSubscription // all subscriptions so far, as hidden ones
@@ -146,6 +150,7 @@ func (p *subscriptionPlan) subscribe(position int, kind pubsub.Kind) (problem st
 		p.active[kind][name] = true
 		p.made = append(p.made, plannedSubscription{kind: kind, name: name, isHidden: true})
 		reaching := p.reaching(kind, name)
+		p.getsOwn = p.getsOwn || reaching.last > position
 		switch {
 		case !reaching.hasBefore(position) && !p.counted:
 			p.reserved = append(p.reserved, plannedSubscription{kind: kind, name: name})
@@ -179,4 +184,19 @@ func (p *subscriptionPlan) unsubscribe(position int, kind pubsub.Kind) (problem 
 
 func (p *subscriptionPlan) outOfOrder(position int, reaching span) string {
 	return errs.OutOfOrder(p.queue[position-1].Name, p.queue[reaching.last-1].Name)
+}
+
+// endsSubscribed reports whether the client has a subscription after the commands so far.
+func (p *subscriptionPlan) endsSubscribed() bool {
+	return slices.ContainsFunc(p.active[:], func(names map[string]bool) bool { return len(names) > 0 })
+}
+
+// dropStrayMessages is called after a transaction. If that has both begun and ended all subscriptions of a RESP2 client, it drops what others
+// have published meanwhile. Those messages do not belong inside the transaction, and the client would take them for its next replies.
+func (s *session) dropStrayMessages(t *transaction) {
+	expectsMessages := s.out.RESP3() || s.isListening() || s.replyMode.silent
+	subscribes := func(q queued) bool { return s.hooksOf(&q).subscribes != nil }
+	if s.outbox.Size() > 0 && !expectsMessages && slices.ContainsFunc(t.queue, subscribes) {
+		s.outbox.Take()
+	}
 }

@@ -34,7 +34,7 @@ func (s *session) foreseeRights(queue []queued) (problem string) {
 		q := &queue[i]
 		switch {
 		case concernsRights(*q):
-			s.foreseeChange(&f, *q)
+			q.willFail = !s.foreseeChange(&f, *q)
 		case f.cause == "":
 		case q.Route != commands.OnSession:
 			problem = s.authorizeForeseen(&f, q)
@@ -45,16 +45,20 @@ func (s *session) foreseeRights(queue []queued) (problem string) {
 	return problem
 }
 
-// foreseeChange updates f for a command that changes users or logs in.
-func (s *session) foreseeChange(f *rightsForecast, q queued) {
+// foreseeChange updates f for a command that changes users or logs in. It returns false if the command will be refused, or its login
+// will fail.
+func (s *session) foreseeChange(f *rightsForecast, q queued) (succeeds bool) {
 	s.authorizeAs(f.users.Named(f.name), &q)
 	if q.refused != "" {
-		return
+		return false
 	}
+	succeeds = true
 	if hooks := s.hooksOf(&q); hooks.ChangesUsers != nil {
 		f.users = hooks.ChangesUsers(f.users, q.args)
 	} else if name, password, ok := hooks.logsIn(q.args); ok {
-		if u := f.users.Named(string(name)); u != nil && u.CheckPassword(password) {
+		u := f.users.Named(string(name))
+		succeeds = u != nil && u.CheckPassword(password)
+		if succeeds {
 			f.name = u.Name()
 		}
 	}
@@ -63,6 +67,7 @@ func (s *session) foreseeChange(f *rightsForecast, q queued) {
 	f.ownChanged = own == nil || actual == nil || !own.SameRights(actual)
 	keepsRights := func(u *acl.User) bool { return !s.losesRights(u, f.users.Named(u.Name())) }
 	f.losers = slices.DeleteFunc(slices.Clone(s.node.Access().Users.All()), keepsRights)
+	return succeeds
 }
 
 // authorizeForeseen authorizes a command on data with the rights that f predicts. It returns an error text if the command cannot run as it

@@ -87,7 +87,7 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, skipReply bool) {
 	s.client.AppendPushes()
 	s.out.SetMark()
 	s.replyMode.forceReply = false
-	s.runTimed(e, args)
+	s.runTimed(e, args, s.host.rules[e.Index].run)
 	if s.out.Errors > 0 && !s.out.Overflowed {
 		failure := errs.ParseFailure(output.ErrorText(s.out.Buf[s.out.Mark:]))
 		s.client.NoteFailure(failure)
@@ -103,15 +103,15 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, skipReply bool) {
 }
 
 // runTimed calls the handler of a command, and counts the call.
-func (s *session) runTimed(e *commands.Info, args [][]byte) {
+func (s *session) runTimed(e *commands.Info, args [][]byte, run handler) {
 	s.status.command.Store(e)
 	started := time.Now()
 	waited := s.client.Waited
 	before := len(s.out.Buf)
-	if rules := &s.host.rules[e.Index]; rules.hooks.StartsMessages {
-		s.startStream(e, args, rules.run)
+	if s.host.rules[e.Index].hooks.StartsMessages {
+		s.startStream(e, args, run)
 	} else {
-		rules.run(s, args, s.out)
+		run(s, args, s.out)
 	}
 	s.recorder.monitored(e, s.db, args)
 	ns := int64(max(0, time.Since(started)-(s.client.Waited-waited)))

@@ -64,9 +64,14 @@ type Hooks struct {
 	logsIn func(args [][]byte) (user, password []byte, ok bool)
 	// ChangesUsers predicts the users after the command, for the later commands of a transaction. It must not change anything.
 	ChangesUsers func(users *acl.Users, args [][]byte) *acl.Users
-	// Affects is set for a command that changes parameters. It returns a function that reports whether a command on data depends on the
-	// change, or nil if none does. A transaction in which such a command comes later is refused.
+	// Affects is set for a command that must precede some commands on data, for example because it changes a parameter that they use. It
+	// returns a function that recognizes those, or nil if there are none. A transaction in which such a command comes later is refused.
 	Affects func(caller Caller, args [][]byte) func(later *command.Spec) bool
+	// Observes is set for a command whose reply may describe the keys, and is called if a write follows it in a transaction. It looks at the
+	// keys now, and returns the handler that writes the reply later. It returns nil if the reply does not depend on the keys.
+	Observes func(caller Caller, args [][]byte) Handler
+	// protocol returns the version of RESP that the command selects if it succeeds, and otherwise current.
+	protocol func(args [][]byte, current int) int
 	// AbortsExec, if not empty, makes EXEC refuse a transaction that contains the command, with this error. Redis has no such rule.
 	AbortsExec string
 	// Refusal is called when a gate refuses the command. It gets the gate's error text, and returns the text that the client gets instead.
