@@ -243,3 +243,39 @@ func TestACLRulesOfEarlierVersions(t *testing.T) {
 		}
 	})
 }
+
+// TestACLSaveCoversAllNodes: behind a load balancer, ACL LOAD may reach another node than ACL SAVE.
+func TestACLSaveCoversAllNodes(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		file := func() string {
+			path := filepath.Join(t.TempDir(), "users.acl")
+			if err := os.WriteFile(path, []byte("user bob on nopass +@all\n"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			return path
+		}
+		leader, path := start(t, "aclfile", file()), file()
+		n := leader.follower("aclfile", path)
+		c := leader.dial()
+		c.expect("acl load", "+OK")
+		n.lagBehind()
+		c.expect("acl deluser bob", ":1")
+		c.expect("acl save", "+OK")
+		n.cluster.applier.release()
+		n.dial().expect("acl load", "+OK")
+		c.expect("acl users", "[default]")
+
+		expectFailure := func(why string) {
+			if got := c.do("acl save"); !strings.HasPrefix(got, "-ERR the ACL file of ") {
+				t.Errorf("although the other node %s, ACL SAVE returns %s", why, got)
+			}
+		}
+		if err := os.RemoveAll(filepath.Dir(path)); err != nil {
+			t.Fatal(err)
+		}
+		expectFailure("cannot write its file")
+		n.cluster.abort()
+		expectFailure("is down")
+	})
+}

@@ -51,6 +51,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return nil, s.families.members.AnswerRemove(ctx, string(rest))
 		case admin.AskMembers:
 			return s.families.members.Answer(ctx, rest)
+		case admin.AskSave:
+			return nil, s.families.acl.AnswerSave(ctx, rest)
 		case changes.Ask:
 			return s.families.changes.Answer(ctx, rest)
 		case core.AskCommands:

@@ -91,7 +91,8 @@ func (s *Server) wireFamilies() {
 	f.changes.Connect(node, s.groups)
 	f.cluster = admin.Cluster{Node: node, Groups: s.groups, Leaders: s.leaders, Members: &f.members, Meet: o.Meet, Shutdown: o.Shutdown}
 	f.slotKeys = admin.SlotKeys{Node: node}
-	f.config = admin.Config{Node: node, ConfigFile: o.ConfigFile, Changed: s.configChanged, ResetStats: f.info.ResetStats}
+	f.config = admin.Config{Node: node, ConfigFile: o.ConfigFile, Changed: s.configChanged, Rewritten: s.configRewritten,
+		ResetStats: f.info.ResetStats}
 	f.debug = admin.Debug{Node: node, Groups: s.groups, Sessions: s.sessions}
 	f.hotKeys = admin.HotKeys{Node: node}
 	f.lolwut = admin.Lolwut{Node: node, Version: o.Version}

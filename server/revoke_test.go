@@ -1,11 +1,15 @@
 package server
 
 import (
+	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
@@ -161,4 +165,103 @@ func TestCutOffNode(t *testing.T) {
 		f.cluster.failReads(nil)
 		user.expect("get k", "v")
 	})
+}
+
+// TestLaggingNodeShowsNothingAfterRevocation: a listener's node has not applied a revocation that the leader has acknowledged. The listener
+// must not get the commands that are sent afterwards, to whichever node. The other listeners must get them.
+func TestLaggingNodeShowsNothingAfterRevocation(t *testing.T) {
+	t.Parallel()
+	for _, listen := range []string{"monitor", "subscribe __keyevent@0__:keymiss"} {
+		for _, change := range []string{"acl deluser u", "acl setuser u -monitor resetchannels"} {
+			for _, readsAtLeader := range []bool{true, false} {
+				t.Run(fmt.Sprint(listen, ", ", change, ", ", readsAtLeader), func(t *testing.T) {
+					simulate(t, func(t testing.TB) {
+						leader := start(t)
+						n := leader.follower()
+						admin := leader.dial()
+						admin.expect("config set notify-keyspace-events Em", "+OK")
+						admin.expect("acl setuser u on nopass ~* &* +@all", "+OK")
+						reader := admin
+						if !readsAtLeader {
+							reader = n.dial()
+							reader.expect("raft consistency stale", "+OK")
+						}
+						user, other := n.dial(), n.dial()
+						user.expect("auth u x", "+OK")
+						other.do(listen)
+						user.do(listen)
+						n.lagBehind()
+						admin.do(change)
+						reader.expect("get secret", "(nil)")
+						synctest.Wait()
+						n.cluster.applier.release()
+						if got, _ := io.ReadAll(user.in); strings.Contains(string(got), "secret") {
+							t.Errorf("the user got %q", got)
+						}
+						for !strings.Contains(other.read(), "secret") {
+						}
+					})
+				})
+			}
+		}
+	}
+}
+
+// TestMonitorWithoutLeader: a user from the node's configuration can monitor a node that is cut off. Other users get nothing.
+func TestMonitorWithoutLeader(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		c, user, configured := n.dial(), n.dial(), n.dial()
+		c.expect("acl setuser u on nopass +@all", "+OK")
+		user.expect("auth u x", "+OK")
+		user.expect("monitor", "+OK")
+		configured.expect("monitor", "+OK")
+		synctest.Wait()
+		n.cluster.failReads(&clusterError{})
+		c.expect("echo secret", "secret")
+		if got, _ := io.ReadAll(user.in); strings.Contains(string(got), "secret") {
+			t.Errorf("the user got %q", got)
+		}
+		configured.expectMonitored(`"echo" "secret"`)
+	})
+}
+
+// TestOtherGroupsShowNothingAfterRevocation: a node that lags in group 0 gets the events and invalidations of a data group from a member.
+func TestOtherGroupsShowNothingAfterRevocation(t *testing.T) {
+	t.Parallel()
+	for _, listen := range []string{"subscribe __keyevent@0__:set", "client tracking on bcast"} {
+		t.Run(listen, func(t *testing.T) {
+			simulate(t, func(t testing.TB) {
+				groups, spread := startBeforeSpread(t)
+				spread()
+				groups.move(slots.Range(8192, 16383), 2, 1) // group 2 would belong to the follower
+				n, admin := groups.node.follower(), groups.client
+				admin.expect("config set notify-keyspace-events E$", "+OK")
+				admin.expect("acl setuser u on nopass ~* &* +@all", "+OK")
+				shared, _ := groups.m.SharedItem()
+				groups.apply(1, shared)
+				n.cluster.catchUp()
+				user, other := n.dial(), n.dial()
+				user.do("hello 3 auth u x")
+				other.do("hello 3")
+				user.do(listen)
+				other.do(listen)
+				n.cluster.applier.set(func(a *testApplier) { a.delay = 200 * time.Millisecond })
+				groups.apply(0, fsm.DeleteUsers("u")) // ACL DELUSER would wait for group 2
+				shared, _ = groups.m.SharedItem()
+				groups.apply(1, shared)
+				admin.expect("set secret v", "+OK")
+				if n.srv.node.Access().Users.Named("u") == nil {
+					t.Fatal("the follower does not lag")
+				}
+				if got, _ := io.ReadAll(user.in); strings.Contains(string(got), "secret") {
+					t.Errorf("the user got %q", got)
+				}
+				if got := other.read(); !strings.Contains(got, "secret") {
+					t.Errorf("the other client got %s", got)
+				}
+			})
+		})
+	}
 }

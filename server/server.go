@@ -157,6 +157,7 @@ func New(o Options) (*Server, error) {
 	s.wireFamilies()
 	s.node.Machine.ObserveAccess(s.usersChanged)
 	s.groups.OnUsers = s.sessions.AccessChanged
+	s.groups.EndDoubted = s.sessions.EndDoubted
 	s.node.Machine.OnClusterMap(func(m *clustermap.Map) {
 		s.families.cluster.Jobs.Update(m)
 		s.groups.MapApplied(m)
@@ -180,6 +181,7 @@ func (s *Server) prepareNode() {
 	s.listeners = listen.NewSetOn(s.options.Network, s.acceptFrom)
 	node.Stats.Started = time.Now()
 	node.KnownUsers = access.Open(s.options.Disk, s.options.Dir, node.Log)
+	node.Logins = &access.Logins{Disk: s.options.Disk, Dir: s.options.Dir, Log: node.Log}
 	node.Hub = pubsub.NewHub(node.Log)
 	node.Peers = peers.New(node.Hub, node.Log)
 	node.Peers.Fatal = node.Fatal
@@ -187,7 +189,7 @@ func (s *Server) prepareNode() {
 	node.Tracking = tracking.New(tracking.Config{Log: node.Log, Session: findSession, Local: node.LocalAuthor})
 	node.Memory = s.newMemoryMonitor()
 	s.groups = groups.NewSet(node)
-	node.ConnectTaps(s.groups.DeliverMiss)
+	node.ConnectTaps(s.groups.DeliverMiss, s.groups.NewHoldback())
 	s.leaders = leaders.NewView(node, s.groups)
 	s.health = &health.Checker{Node: node, Groups: s.groups, Leaders: s.leaders}
 	s.departure.Checker = s.health

@@ -98,7 +98,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 			g.WatchReplicas()
 			g.CheckMembers()
 		}
-		s.groups.CheckContact(s.sessions.EndDoubted)
+		s.groups.CheckContact()
 		s.groups.TidyMessages()
 		s.router.RenewReplies()
 		s.announcer.announcePort()

@@ -93,6 +93,31 @@ func comparableText(node *core.Node, users *acl.Users) string {
 	return strings.ReplaceAll(acl.Notation{Table: node.Commands.Specs, Level: level}.Text(users), " sanitize-payload ", " ")
 }
 
+// ReconcileLogins returns an error if an operator has removed a login or a right from the configuration, and the cluster still grants it. It
+// is called once, when the node has caught up, and before Ready.
+func ReconcileLogins(s *Server) error {
+	configured, err := s.ConfiguredUsers()
+	if err != nil { // New has read the file, so it has changed since. The next start reports that
+		return nil
+	}
+	return s.node.Logins.Reconcile(configured, s.node.Machine.Access().Users, s.node.Commands.Specs)
+}
+
+// configRewritten is called after CONFIG REWRITE, which has saved the cluster's values of the parameters on which the configured users depend.
+func (s *Server) configRewritten() {
+	c := s.node.Config
+	rewritten := c.Clone()
+	earlier, err := s.ConfiguredUsers()
+	for _, name := range []string{fsm.ParamRequirePass, fsm.ParamChannels} {
+		p, _ := c.Lookup(name)
+		err = errors.Join(err, rewritten.Set(name, c.Current(p)))
+	}
+	later, laterErr := configuredUsers(rewritten, s.node.Commands.Specs)
+	if err == nil && laterErr == nil {
+		s.node.Logins.Excuse(earlier, later)
+	}
+}
+
 // usersChanged is called under the lock of group 0's machine when its users have changed.
 func (s *Server) usersChanged(earlier, current *fsm.Access) {
 	s.node.KnownUsers.Changed(current.Users)

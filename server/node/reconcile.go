@@ -24,10 +24,8 @@ func reconcile(ctx context.Context, password startPassword, srv *server.Server, 
 	if err := (renaming{o.Config, machine, password.wasAlone}).reconcile(ctx, srv, log); err != nil {
 		return err
 	}
-	if configured, err := srv.ConfiguredUsers(); err == nil { // the file has been read once already, but may have changed since
-		if err := reconcileLogins(o, configured, machine.Access().Users, server.CommandTable(srv), log); err != nil {
-			return err
-		}
+	if err := server.ReconcileLogins(srv); err != nil {
+		return err
 	}
 	compareParameters(o.Config, machine, log)
 	compareUsers(srv, log)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"strconv"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/wire"
@@ -187,11 +188,18 @@ const (
 	noticeResult   = ">2\r\n$6\r\nresult\r\n"      // followed by a bulk string
 	noticeProgress = ">2\r\n$8\r\nprogress\r\n"    // followed by a bulk string, like noticeResult
 	noticeChanged  = ">2\r\n$10\r\ninvalidate\r\n" // followed by an array of keys, or a null
+	noticeUsers    = ">2\r\n$5\r\nusers\r\n:"      // followed by the rest of an integer
 	noticeWaiting  = ">1\r\n$7\r\nwaiting\r\n"
 	noticeConfirm  = ">1\r\n$7\r\nconfirm\r\n"
 	noticeClosing  = ">1\r\n$7\r\nclosing\r\n"
 	noticeOverflow = ">1\r\n$8\r\noverflow\r\n"
 )
+
+// AppendUsers appends the notice that the later invalidations follow the change of the users at an index of group 0.
+func AppendUsers(dst []byte, index uint64) []byte {
+	dst = strconv.AppendUint(append(dst, noticeUsers...), index, 10)
+	return append(dst, "\r\n"...)
+}
 
 // AppendWaiting appends the notice that the current command has begun to wait.
 func AppendWaiting(dst []byte) []byte { return append(dst, noticeWaiting...) }

@@ -26,6 +26,9 @@ var errUnreachable = errors.New("no member of the group can be reached")
 type Pool struct {
 	// Fatal receives the panics of goroutines that the Pool has started. If it is nil, the panic propagates. Set it before the first use.
 	Fatal func(error)
+	// AwaitUsers, if not nil, waits until this node has applied the change of the users at an index; see AppendUsers. A stream delivers
+	// nothing meanwhile, and ends after an error. Set it before the first use.
+	AwaitUsers func(ctx context.Context, index uint64) error
 
 	dial     func(ctx context.Context, id string) (net.Conn, error)
 	interval time.Duration // heartbeat interval
@@ -57,6 +60,8 @@ type peer struct {
 	streams map[*Stream]struct{}
 	idle    []*Stream // the oldest first
 	usedAt  time.Time
+
+	awaitUsers func(ctx context.Context, index uint64) error // Pool.AwaitUsers
 }
 
 // NewPool returns a Pool that opens connections with dial. Each connection must reach Host.Serve on the node with the given ID. patience is
@@ -124,7 +129,7 @@ func (p *Pool) peer(id string) *peer {
 	if m := p.peers[id]; m != nil || p.ctx.Err() != nil || time.Since(p.failedAt[id]) < redialPause {
 		return m
 	}
-	m := &peer{id: id, token: rand.Uint64(), ready: make(chan struct{}), streams: map[*Stream]struct{}{}, usedAt: time.Now()}
+	m := &peer{id: id, awaitUsers: p.AwaitUsers, token: rand.Uint64(), ready: make(chan struct{}), streams: map[*Stream]struct{}{}, usedAt: time.Now()}
 	m.ctx, m.cancel = context.WithCancel(p.ctx)
 	p.peers[id] = m
 	p.done.Go(panics.Guard(p.Fatal, func() { p.watch(m) }))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -334,6 +335,9 @@ func (s *Stream) handleNotice(notice []byte) error {
 	if value, ok := bytes.CutPrefix(notice, []byte(noticeChanged)); ok {
 		s.changed(resp.DecodeCommand(value)) // anything but an array of keys gives nil, which stands for all keys
 	}
+	if value, ok := bytes.CutPrefix(notice, []byte(noticeUsers)); ok {
+		return s.awaitUsers(value)
+	}
 	switch string(notice) {
 	case noticeWaiting:
 		if s.open {
@@ -359,5 +363,20 @@ func (s *Stream) addResult(kind PartKind, bulk []byte) error {
 		return ErrLost
 	}
 	s.parts = append(s.parts, Part{Kind: kind, Result: result})
+	return nil
+}
+
+// awaitUsers handles noticeUsers. The caller holds the mutex, which is released during the wait.
+func (s *Stream) awaitUsers(value []byte) error {
+	index, err := strconv.ParseUint(string(bytes.TrimSpace(value)), 10, 64)
+	if err != nil {
+		return ErrLost
+	}
+	s.mu.Unlock()
+	defer s.mu.Lock()
+	s.signal()
+	if await := s.peer.awaitUsers; await != nil && await(s.peer.ctx, index) != nil {
+		return ErrLost
+	}
 	return nil
 }

@@ -3,20 +3,16 @@ package admin
 import (
 	"crypto/rand"
 	"encoding/hex"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/commandinfo"
-	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
@@ -28,6 +24,8 @@ import (
 type ACL struct {
 	Node   *core.Node
 	Groups *groups.Set
+
+	saving waitlock.Mutex // held while the ACL file is written, so that older users cannot replace newer ones
 }
 
 // Commands declares ACL.
@@ -68,7 +66,7 @@ func (ac *ACL) Commands() []*command.Spec {
 				Complexity: "O(N) with N being the number of entries shown.", Flags: admin, Handler: session.Handler(ac.aclLogCommand),
 				Differs: listPerNode},
 			{Name: "save", Summary: "Write the users to the ACL file", Since: "6.0.0", Complexity: perUser, Flags: admin,
-				Handler: session.Handler(ac.aclSave), Differs: "Each node has its own file."},
+				Handler: session.Handler(ac.aclSave), Differs: "Every node writes its own file. It returns an error if a node does not confirm that."},
 			{Name: "setuser", Usage: "username [rule [rule ...]]", Summary: "Create a user, or change its rules", Since: "6.0.0",
 				Complexity: "O(N). Where N is the number of rules provided.", Flags: admin, Handler: session.Handler(ac.aclSetuser),
 				Differs: appliesToAll,
@@ -313,71 +311,4 @@ func stringsOf(args [][]byte) []string {
 		texts[i] = string(a)
 	}
 	return texts
-}
-
-// aclFile returns the path of the ACL file. If none is configured, it writes an error to out and returns an empty string.
-func aclFile(c *config.Config, out reply.Sink) (path string) {
-	path = c.Get("aclfile")
-	if path == "" {
-		out.Error("ERR This Redis instance is not configured to use an ACL file. " +
-			"You may want to specify users via the ACL SETUSER command " +
-			"and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis " +
-			"configuration.")
-	}
-	return path
-}
-
-func (ac *ACL) aclLoad(caller session.Caller, _ [][]byte, out reply.Sink) {
-	path := aclFile(ac.Node.Config, out)
-	if path == "" {
-		return
-	}
-	users, err := LoadUsers(path, ac.Node.Commands.Specs, ac.Node.Machine.AllChannels())
-	if err != nil {
-		out.Error("ERR " + err.Error())
-		return
-	}
-	if slices.ContainsFunc(users.All(), (*acl.User).LimitsDatabases) && ac.refusesDatabaseRules(caller, out) {
-		return
-	}
-	if problem := caller.AwaitReadIndex(); problem != "" { // CheckLevel needs the current feature level
-		out.Error(problem)
-		return
-	}
-	if err := ac.notation().CheckLevel(users); err != nil {
-		out.Error("ERR " + err.Error())
-		return
-	}
-	caller.ChangeUsers(fsm.ReplaceUsers(users), out)
-}
-
-func (ac *ACL) aclSave(caller session.Caller, _ [][]byte, out reply.Sink) {
-	path := aclFile(ac.Node.Config, out)
-	if path == "" {
-		return
-	}
-	users, problem := ac.currentUsers(caller)
-	if problem != "" {
-		out.Error(problem)
-		return
-	}
-	if err := config.ReplaceFile(path, []byte(ac.notation().Text(users)), 0o600); err != nil {
-		ac.Node.Log.Warn("the ACL file cannot be written", "error", err)
-		out.Error("ERR There was an error trying to save the ACLs. Please check the server logs for more information")
-		return
-	}
-	out.Status("OK")
-}
-
-// LoadUsers reads an ACL file. allChannels says whether new users may use all channels. The errors have the same text as those of ACL LOAD.
-func LoadUsers(path string, table *command.Table, allChannels bool) (*acl.Users, error) {
-	content, err := os.ReadFile(path)
-	if err != nil {
-		if e, ok := errors.AsType[*fs.PathError](err); ok {
-			err = e.Err
-		}
-		reason := err.Error()
-		return nil, fmt.Errorf("Error loading ACLs, opening file '%s': %s", path, strings.ToUpper(reason[:1])+reason[1:])
-	}
-	return acl.Load(path, string(content), table, allChannels)
 }

@@ -20,6 +20,7 @@ type Config struct {
 	Node       *core.Node
 	ConfigFile string // the path that REWRITE writes; empty if there is none
 	Changed    func() // is called after each successful SET
+	Rewritten  func() // is called after each successful REWRITE
 	ResetStats func() // does the work of RESETSTAT
 }
 
@@ -130,6 +131,7 @@ func (cf *Config) configRewrite(caller session.Caller, _ [][]byte, out reply.Sin
 		out.Error("ERR Rewriting config file: " + systemError(err))
 		return
 	}
+	cf.Rewritten()
 	cf.Node.Log.Info("the configuration file was rewritten", "file", cf.ConfigFile)
 	out.Status("OK")
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"context"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -32,6 +33,15 @@ func (n *Node) NewestUsers() *fsm.Access {
 		return n.Machine.Access()
 	}
 	return n.KnownUsers.Newest(n.Machine.Access())
+}
+
+// AwaitUsers waits until this node has applied the change of the users at index, and has disconnected the clients that it concerns.
+func (n *Node) AwaitUsers(ctx context.Context, index uint64) error {
+	if n.Machine.Access().Index < index {
+		return n.Cluster().WaitApplied(ctx, RootGroup, index)
+	}
+	n.Machine.Applied() // waits until the machine is unlocked: it publishes the users before it disconnects anybody
+	return nil
 }
 
 // IsConfigured reports whether the configuration with which this node was started has a user of the same name as u, with the same

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/wire"
+	"github.com/redraftdb/redraft/server/internal/access"
 	"github.com/redraftdb/redraft/server/internal/tap"
 	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
@@ -34,9 +35,17 @@ type Monitors struct {
 	// and then the line.
 	Tap tap.Tap
 
+	held *access.Holdback // the lines on their way to list
+
 	mu    sync.Mutex
-	list  []Monitor
+	list  []addedMonitor
+	lines uint64               // how many lines have been passed to held
 	shown map[int]CallPosition // by group: the last call that the monitors of all nodes have seen
+}
+
+type addedMonitor struct {
+	Monitor
+	after uint64 // the value of Monitors.lines when it was added
 }
 
 // A CallPosition identifies a command that the script of an entry has called. All members of the group report it, and the first report counts.
@@ -53,7 +62,7 @@ func (m *Monitors) Any() bool { return m.Count.Load() > 0 || m.Tap.Wanted() }
 func (m *Monitors) Add(s Monitor) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.list = append(m.list, s)
+	m.list = append(m.list, addedMonitor{s, m.lines})
 	m.Count.Store(int32(len(m.list)))
 }
 
@@ -69,7 +78,7 @@ func (m *Monitors) Skip(group int, index uint64) {
 func (m *Monitors) Remove(s Monitor) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.list = slices.DeleteFunc(m.list, func(other Monitor) bool { return other == s })
+	m.list = slices.DeleteFunc(m.list, func(other addedMonitor) bool { return other.Monitor == s })
 	if len(m.list) == 0 {
 		m.shown = nil
 	}
@@ -105,15 +114,28 @@ func (m *Monitors) showRecord(record []byte) {
 	}
 }
 
-// show sends a line to this node's monitors. isOwn is set if it comes from this node.
+// show sends a line to this node's monitors, once their rights are confirmed. It keeps the line. isOwn is set if it comes from this node.
 func (m *Monitors) show(at CallPosition, line []byte, isOwn bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	isNew := len(m.list) > 0 && m.advance(at)
-	for _, s := range m.list {
-		if all := s.SeesAllNodes(); (all && isNew) || (!all && isOwn) {
-			s.Show(line)
+	if len(m.list) == 0 {
+		return
+	}
+	isNew := m.advance(at)
+	m.lines++
+	number := m.lines
+	added := m.held.Add(len(line), func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		for _, s := range m.list {
+			all := s.SeesAllNodes()
+			if s.after < number && ((all && isNew) || (!all && isOwn)) {
+				s.Show(line)
+			}
 		}
+	})
+	if !added {
+		m.disconnectOwn()
 	}
 }
 
@@ -162,6 +184,11 @@ func (m *Monitors) Disconnect() {
 	m.Tap.Break()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.disconnectOwn()
+}
+
+// disconnectOwn disconnects the monitors of this node. The caller holds the mutex.
+func (m *Monitors) disconnectOwn() {
 	for _, s := range m.list {
 		s.Disconnect()
 	}

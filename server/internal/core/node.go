@@ -41,6 +41,7 @@ type Node struct {
 	Removed     atomic.Bool // the node was removed from the cluster
 	Start       Start
 	KnownUsers  *access.Record             // the newest users that this node has applied, even before a restart
+	Logins      *access.Logins             // the users that the configuration had
 	attached    atomic.Pointer[attachment] // see Attach and Cluster
 
 	Ctx      context.Context // ends when the server closes

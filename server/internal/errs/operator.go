@@ -11,6 +11,8 @@ const (
 	FilterDB       = "ERR %s number should be between 0 and %d"
 	NoImportMode   = "ERR Server is not in import mode"
 	NotKilledAt    = "ERR the clients of the user at %s may still be connected, because that node does not answer; all others were killed"
+	NotSavedAt     = "ERR the ACL file of %s may be outdated, because that node does not answer or cannot write it; send ACL SAVE again " +
+		"before any ACL LOAD"
 )
 
 // FilterLetters returns the error for unknown letters after FLAGS, CAPA or their negations. The option is in lower case.

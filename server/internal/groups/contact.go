@@ -39,8 +39,8 @@ type contact struct {
 }
 
 // CheckContact checks in the background whether the copies are in contact with their groups, as far as a client depends on that. It is
-// called every second. onRootLost is called once per request-timeout while group 0 is out of contact.
-func (s *Set) CheckContact(onRootLost func()) {
+// called every second. EndDoubted is called once per request-timeout while group 0 is out of contact.
+func (s *Set) CheckContact() {
 	if !s.node.Ready.Load() {
 		return
 	}
@@ -53,7 +53,7 @@ func (s *Set) CheckContact(onRootLost func()) {
 			matters = hasListeners || s.mayDoubt() || s.node.Monitors.Count.Load() > 0
 			onLost = func() {
 				s.node.Monitors.Tap.NoteCutOff()
-				onRootLost()
+				s.EndDoubted()
 			}
 		} else {
 			matters = (hasListeners && g.hasSlots()) || g.backlog.IsAsked()

@@ -1,10 +1,13 @@
 package groups
 
 import (
+	"context"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/server/internal/access"
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 // Doubts reports whether this node cannot vouch for a user's rights, because the cluster may have taken them away without its knowledge.
@@ -31,4 +34,28 @@ func (g *Copy) usersChanged(_, current *fsm.Access) {
 // mayDoubt reports whether the node would doubt any user if it lost contact with group 0.
 func (s *Set) mayDoubt() bool {
 	return slices.ContainsFunc(s.node.Access().Users.All(), func(u *acl.User) bool { return !s.node.IsConfigured(u) })
+}
+
+// NewHoldback returns a Holdback for this node's clients.
+func (s *Set) NewHoldback() *access.Holdback {
+	return &access.Holdback{Confirm: s.confirmUsers, Go: s.node.Go, Take: func(bytes int64) bool { return s.node.Memory.Take(bytes) }}
+}
+
+// confirmUsers is access.Holdback.Confirm. A node that has lost contact cannot confirm anything, and keeps only the clients that it does not
+// doubt.
+func (s *Set) confirmUsers() bool {
+	for !s.Root.contact.lost.Load() {
+		ctx, cancel := context.WithTimeout(s.node.Ctx, s.node.Settings.RequestTimeout())
+		err := s.node.Cluster().WaitLinearizable(ctx, core.RootGroup, false)
+		cancel()
+		if err == nil {
+			return true
+		}
+		Sleep(s.node.Ctx, core.StateTimeout)
+		if s.node.Ctx.Err() != nil {
+			return false
+		}
+	}
+	s.EndDoubted()
+	return true
 }

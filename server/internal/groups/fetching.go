@@ -1,8 +1,11 @@
 package groups
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
+	"io"
 	"maps"
 	"slices"
 	"sync"
@@ -206,17 +209,28 @@ func (s *Set) messageHolders(g *clustermap.Group) (ids []string) {
 	return ids
 }
 
-// askForMessages sends a request to AnswerMessages on a node, which may be this node.
-func (s *Set) askForMessages(ctx context.Context, id string, request []byte) ([]byte, error) {
+// askForMessages sends a request to AnswerMessages on a node, which may be this node. It returns the answer of the remote.Backlog once this
+// node's users are as recent as the member's. Otherwise a subscriber could get messages from after it has lost its rights.
+func (s *Set) askForMessages(ctx context.Context, id string, request []byte) (answer []byte, err error) {
 	if id == s.node.ID {
-		return s.AnswerMessages(ctx, request[1:])
+		answer, err = s.AnswerMessages(ctx, request[1:])
+	} else {
+		answer, err = s.node.AskSlow(ctx, id, request)
 	}
-	return s.node.AskSlow(ctx, id, request)
+	if err != nil {
+		return nil, err
+	}
+	usersAt, size := binary.Uvarint(answer)
+	if size <= 0 {
+		return nil, io.ErrUnexpectedEOF
+	}
+	return answer[size:], s.node.AwaitUsers(ctx, usersAt)
 }
 
 var errNoBacklog = errors.New("the node has no copy of the group that has caught up")
 
-// AnswerMessages answers a request that begins with remote.Ask. body is the rest of the request.
+// AnswerMessages answers a request that begins with remote.Ask. body is the rest of the request. The answer begins with the index of the
+// last change of the users that this node knows of.
 func (s *Set) AnswerMessages(ctx context.Context, body []byte) ([]byte, error) {
 	q, err := remote.ParseRequest(body)
 	if err != nil {
@@ -228,7 +242,12 @@ func (s *Set) AnswerMessages(ctx context.Context, body []byte) ([]byte, error) {
 	if source == nil || source.backlog.Load() == nil {
 		return nil, errNoBacklog
 	}
-	return source.backlog.Load().Answer(ctx, q)
+	answer, err := source.backlog.Load().Answer(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	usersAt := cmp.Or(s.Hosted(q.Group), s.Root).UsersChangedAt()
+	return append(binary.AppendUvarint(nil, usersAt), answer...), nil
 }
 
 // AwaitMessages waits until this node has delivered the messages that the data groups had committed before the call, and is sure to get

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -44,6 +45,7 @@ type groupMessages struct {
 	causes          causal.Frontier // of the items so far; guarded by the machine's lock
 	causesNow       causal.Causes   // their encoding, which reads may use too
 	publishesWrites atomic.Bool     // see Set.PublishesWrites
+	publishesMisses atomic.Bool     // see Set.ShowsMisses
 
 	passing passQueue      // passon.go
 	source  *messageSource // passon.go
@@ -295,6 +297,7 @@ func (g *Copy) observeEvents() {
 		}
 		f, _ := fsm.ParseEvents(value) // both values have been validated
 		g.publishesWrites.Store(selectsWrites(f))
+		g.publishesMisses.Store(strings.Contains(f.Classes, string(fsm.EventMiss)))
 		g.Machine.ObserveReads(g.missObserver(f))
 		return pubsub.Observer(f, g.wantsEvents, func(p fsm.Publication) {
 			p.Readers = g.Machine.EventReaders()

@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/controller"
+	"github.com/redraftdb/redraft/server/internal/access"
 	"github.com/redraftdb/redraft/server/internal/causal"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/push"
@@ -37,6 +38,8 @@ type Set struct {
 	OnCopy func(*Copy) (withdrawn func())
 	// OnUsers is called under the lock of a data group's machine when that group has newer users than this node's copy of group 0.
 	OnUsers func(earlier, current *fsm.Access)
+	// EndDoubted disconnects the clients that wait or listen, if this node doubts their user; see Doubts.
+	EndDoubted func()
 
 	Controller    atomic.Pointer[controller.Controller] // set before core.Node.Attach
 	forwards      sync.Pool                             // of *Proposal, for HandleForward
@@ -52,6 +55,8 @@ type Set struct {
 	lastMap   atomic.Pointer[clustermap.Map] // see endMovedShardChannels
 	fetching  fetching
 
+	ownMisses, otherMisses *access.Holdback // see misses.go
+
 	Past       causal.Past // of this node's clients
 	sequencer  *causal.Sequencer
 	heldBudget *push.Budget // for the messages that sequencer delivers
@@ -63,6 +68,8 @@ type Set struct {
 func NewSet(node *core.Node) *Set {
 	s := &Set{node: node, relayedUpTo: map[int]uint64{}}
 	s.fetching.init(s)
+	s.ownMisses = s.NewHoldback()
+	s.otherMisses = s.NewHoldback()
 	s.sequencer = s.newSequencer()
 	s.Root = s.NewGroup(core.RootGroup, node.Machine)
 	return s

@@ -3,6 +3,7 @@ package relayhost
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -68,22 +69,33 @@ func (s *stream) adoptTracking(h *relay.Header) {
 	o := tracking.Options{Bcast: h.Broadcast, NoLoop: h.NoLoop}
 	if c.Tracks == nil || c.Tracks.Options != o || len(c.Tracks.Prefixes) != len(h.Prefixes) {
 		c.Outbox.Enable()
-		c.Tracks = s.node.Tracking.Enable(tracker{c, s.copy}, o, h.Prefixes)
+		c.Tracks = s.node.Tracking.Enable(&tracker{client: c, copy: s.copy, broadcast: o.Bcast}, o, h.Prefixes)
 	}
 }
 
 // A tracker passes the invalidations of one group on to the origin.
 type tracker struct {
-	client *router.Client
-	copy   *groups.Copy
+	client    *router.Client
+	copy      *groups.Copy
+	broadcast bool
+	usersAt   atomic.Uint64 // the last change of the users that the origin has been told of
 }
 
 // ID implements tracking.Session.
-func (t tracker) ID() uint64 { return t.client.ID }
+func (t *tracker) ID() uint64 { return t.client.ID }
 
 // Invalidate implements tracking.Session. The origin distinguishes the message from replies by its RESP3 type.
-func (t tracker) Invalidate(m *push.Message, _ bool) { t.client.Outbox.PushBytes(m.Bytes(true)) }
+//
+// With BCAST the message names keys that the client has never read. The origin checks them against the client's rights, so it must first
+// know of the group's users.
+func (t *tracker) Invalidate(m *push.Message, _ bool) {
+	if usersAt := t.copy.UsersChangedAt(); t.broadcast && usersAt > t.usersAt.Load() {
+		t.client.Outbox.PushBytes(relay.AppendUsers(nil, usersAt))
+		t.usersAt.Store(usersAt)
+	}
+	t.client.Outbox.PushBytes(m.Bytes(true))
+}
 
 // Wants implements tracking.Filter. It accepts only the keys of this group: the client gets the invalidations of other groups from their
 // members.
-func (t tracker) Wants(key []byte) bool { return t.copy.Owns(int(command.Slot(key))) }
+func (t *tracker) Wants(key []byte) bool { return t.copy.Owns(int(command.Slot(key))) }

@@ -142,6 +142,9 @@ func (t *copyTarget) distribute(calls []Call, out *output.Buffer) {
 
 // setRead fills in a zero fsm.Call from a call. With CLIENT NO-TOUCH the command does not change access times, unless that is its purpose.
 func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
+	if set := c.router.groups; set.ShowsMisses() && c.ReadLevel(false).Kind < consistency.Linearizable {
+		set.NoteWeakRead()
+	}
 	read.Spec = call.Spec
 	read.DB = call.DB
 	read.Args = call.Args

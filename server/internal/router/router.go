@@ -42,6 +42,11 @@ func New(node *core.Node, set *groups.Set, view *leaders.View, tasks map[*comman
 	r.exec = node.Commands.Of(exec)
 	r.pool = relay.NewPool(patience, r.dialMember)
 	r.pool.Fatal = node.Fatal
+	r.pool.AwaitUsers = func(ctx context.Context, index uint64) error {
+		ctx, cancel := context.WithTimeout(ctx, core.StateTimeout)
+		defer cancel()
+		return node.AwaitUsers(ctx, index)
+	}
 	return r
 }
 

@@ -144,8 +144,8 @@ func (c Caller) SetReplicated(settings ...fsm.Setting) string {
 }
 
 // ChangeUsers proposes an item that changes users. If the session's own user no longer exists afterwards, the session ends
-// after the reply.
-func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
+// after the reply. ChangeUsers reports whether the reply is a success.
+func (c Caller) ChangeUsers(item []byte, out reply.Sink) (ok bool) {
 	s := c.s
 	s.auth.changesUsers.Store(true)
 	defer s.auth.changesUsers.Store(false)
@@ -158,12 +158,14 @@ func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
 	s.reviewStreams() // AccessChanged skipped this session
 	if problem != "" {
 		out.Error(problem)
-		return
+		return false
 	}
 	s.out.WriteRaw(answer)
 	if len(answer) > 0 && answer[0] == '-' {
 		s.out.Errors++
+		return false
 	}
+	return true
 }
 
 // RunAtSlot runs the current command's router.Task (Hooks.InCopy) in the group that owns slot, and returns the reply.

@@ -1,15 +1,11 @@
 package session
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"sync"
-	"sync/atomic"
 
-	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/wire"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
@@ -30,28 +26,17 @@ func (s *session) killElsewhere(options [][]byte) (killed int64, problem string)
 	for _, option := range options {
 		request = wire.AppendBytes(request, option)
 	}
-	c := s.node.Cluster()
 	ctx := s.client.Deadline.Begin(s.node.Settings.RequestTimeout())
 	defer s.client.Deadline.End()
-	members := c.Members(core.RootGroup)
-	problems := make([]string, len(members))
-	var total atomic.Int64
-	var asking sync.WaitGroup
-	for i, m := range members {
-		if m.ID == s.node.ID {
-			continue
-		}
-		asking.Go(panics.Guard(s.node.Fatal, func() {
-			answer, err := c.Ask(ctx, core.RootGroup, m.ID, request)
-			if err != nil {
-				problems[i] = fmt.Sprintf(errs.NotKilledAt, s.node.NodeName(m.ID))
-			}
-			n, _ := binary.Uvarint(answer) // 0 without an answer
-			total.Add(int64(n))
-		}))
+	answers, failed := s.node.AskOthers(ctx, request)
+	for _, answer := range answers {
+		n, _ := binary.Uvarint(answer) // 0 without an answer
+		killed += int64(n)
 	}
-	asking.Wait()
-	return total.Load(), cmp.Or(problems...)
+	if failed != "" {
+		problem = fmt.Sprintf(errs.NotKilledAt, s.node.NodeName(failed))
+	}
+	return killed, problem
 }
 
 // AnswerKill disconnects the clients that a request of the kind AskKill selects, and returns their number as a varint.
@@ -62,14 +47,11 @@ func (h *Host) AnswerKill(ctx context.Context, request []byte) ([]byte, error) {
 	for r.Len() > 0 && !r.Failed() {
 		options = append(options, r.Bytes())
 	}
-	c := h.node.Cluster()
-	if c == nil || r.Failed() {
+	if h.node.Cluster() == nil || r.Failed() {
 		return nil, core.ErrNotReady
 	}
-	if h.node.Machine.Access().Index < usersAt {
-		if err := c.WaitApplied(ctx, core.RootGroup, usersAt); err != nil {
-			return nil, err
-		}
+	if err := h.node.AwaitUsers(ctx, usersAt); err != nil {
+		return nil, err
 	}
 	f := newClientFilter(h, nil, true)
 	if problem := f.parse(options); problem != "" {

@@ -255,7 +255,7 @@ func serverLayerImports() map[string][]string {
 		"server/internal/receipts":    {},
 		"server/internal/causal":      {"fsm/wire"},
 		"server/internal/presence":    {"fsm", "fsm/logitem", "fsm/reply", "server/internal/seeded"},
-		"server/internal/groups": {"fsm/slots", "server/internal/causal", "server/internal/remote", "server/internal/presence", "server/internal/coordinator", "fsm/wire", "server/internal/seeded", "fsm/eviction", "cluster/panics", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem",
+		"server/internal/groups": {"fsm/slots", "server/internal/access", "server/internal/causal", "server/internal/remote", "server/internal/presence", "server/internal/coordinator", "fsm/wire", "server/internal/seeded", "fsm/eviction", "cluster/panics", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem",
 			"server/controller", "server/forward", "server/internal/commands", "server/internal/core", "server/internal/errs",
 			"server/internal/output", "server/maxmemory", "server/pubsub", "server/push", "server/relay", "server/resp", "server/running",
 			"server/pubsub/peers", "server/tracking"},
