@@ -37,7 +37,9 @@ const (
 func (a Arrival) Predecessors() Arrival { return Arrival{After: a.After, Causes: a.Causes} }
 
 // IsSet reports whether a says anything.
-func (a Arrival) IsSet() bool { return a != Arrival{} }
+func (a Arrival) IsSet() bool {
+	return a.Waited != 0 || a.Estimate != 0 || a.Mark != 0 || a.After != 0 || a.Causes != "" // unlike a != Arrival{}, this makes no call
+}
 
 // Append appends the encoding of a to dst: Waited and Estimate, as two numbers, then After and Causes if one of them is set, and then Mark if
 // it is set.
@@ -96,7 +98,8 @@ func ArrivalOf(item []byte) Arrival {
 // AppendArrived appends a copy of item to dst, with Header.Arrival set to a. item must be valid.
 func AppendArrived(dst, item []byte, a Arrival) []byte {
 	r := wire.NewReader(item)
-	h, numArgs := readHeader(&r)
+	var h Header
+	numArgs := h.read(&r)
 	h.Arrival = a
 	return append(h.appendHeader(dst, numArgs), item[len(item)-r.Len():]...)
 }

@@ -93,13 +93,14 @@ func (h Header) Append(dst []byte, args [][]byte) []byte {
 // AppendFollowed appends a copy of item to dst, with Header.Following set to following. item must be valid.
 func AppendFollowed(dst, item []byte, following int) []byte {
 	r := wire.NewReader(item)
-	h, numArgs := readHeader(&r)
+	var h Header
+	numArgs := h.read(&r)
 	h.Following = following
 	return append(h.appendHeader(dst, numArgs), item[len(item)-r.Len():]...)
 }
 
-// appendHeader appends the header and the number of arguments. It is the inverse of readHeader.
-func (h Header) appendHeader(dst []byte, numArgs uint64) []byte {
+// appendHeader appends the header and the number of arguments. It is the inverse of read.
+func (h *Header) appendHeader(dst []byte, numArgs uint64) []byte {
 	dbAndFlags := uint64(h.DB)
 	if h.Tracked {
 		dbAndFlags |= flagTracked
@@ -157,29 +158,35 @@ func Size(args [][]byte) int {
 }
 
 // Read reads an item. It appends the arguments, which are slices of the item, to args.
-func Read(item []byte, args [][]byte) (Header, [][]byte, error) {
+func Read(item []byte, args [][]byte) (h Header, _ [][]byte, err error) {
+	args, err = h.Read(item, args)
+	return h, args, err
+}
+
+// Read is like the function Read, but fills in h, which must be zero. That saves copying the header for every item of the log.
+func (h *Header) Read(item []byte, args [][]byte) ([][]byte, error) {
 	r := wire.NewReader(item)
-	h, n := readHeader(&r)
+	n := h.read(&r)
 	if n == 0 || n > uint64(r.Len()) {
-		return h, nil, ErrFormat
+		return nil, ErrFormat
 	}
 	args = slices.Grow(args, int(n))
 	for range n {
 		args = append(args, r.Bytes())
 	}
 	if !r.Done() {
-		return h, nil, ErrFormat
+		return nil, ErrFormat
 	}
-	return h, args, nil
+	return args, nil
 }
 
-// readHeader reads the header and the number of arguments. numArgs is 0 if the header is invalid.
-func readHeader(r *wire.Reader) (h Header, numArgs uint64) {
+// read reads the header into h, which must be zero, and returns the number of arguments. That is 0 if the header is invalid.
+func (h *Header) read(r *wire.Reader) (numArgs uint64) {
 	dbAndFlags := r.Uvarint()
 	if dbAndFlags&flagArrival != 0 {
 		h.Arrival = ReadArrival(r)
 		if !h.Arrival.IsSet() {
-			return h, 0
+			return 0
 		}
 	}
 	if dbAndFlags&flagAuthor != 0 {
@@ -193,7 +200,7 @@ func readHeader(r *wire.Reader) (h Header, numArgs uint64) {
 	if dbAndFlags&flagFollowing != 0 {
 		following := r.Uvarint()
 		if following == 0 || following > maxFollowing {
-			return h, 0
+			return 0
 		}
 		h.Following = int(following)
 	}
@@ -203,28 +210,34 @@ func readHeader(r *wire.Reader) (h Header, numArgs uint64) {
 	if dbAndFlags&flagTicket != 0 {
 		h.Ticket = ReadTicket(r)
 		if !h.Ticket.IsSet() {
-			return h, 0
+			return 0
 		}
 	}
 	dbAndFlags &^= flags
 	if dbAndFlags > maxDatabase {
-		return h, 0
+		return 0
 	}
 	h.DB = int(dbAndFlags)
-	return h, r.Uvarint()
+	return r.Uvarint()
+}
+
+// skipHeader is like Header.read, but discards the header.
+func skipHeader(r *wire.Reader) (numArgs uint64) {
+	var h Header
+	return h.read(r)
 }
 
 // Name returns the name of an item's command.
 func Name(item []byte) []byte {
 	r := wire.NewReader(item)
-	readHeader(&r)
+	skipHeader(&r)
 	return r.Bytes()
 }
 
 // FirstKey returns the argument after the command's name, which is usually a key, or nil if there is none.
 func FirstKey(item []byte) []byte {
 	r := wire.NewReader(item)
-	if _, n := readHeader(&r); n < 2 {
+	if skipHeader(&r) < 2 {
 		return nil
 	}
 	r.Bytes() // skip the name
@@ -241,7 +254,7 @@ func Travels(item []byte) bool {
 // returns 0 if no argument is cut off.
 func CutArgument(prefix []byte) uint64 {
 	r := wire.NewReader(prefix)
-	for _, n := readHeader(&r); n > 0 && r.Len() > 0; n-- {
+	for n := skipHeader(&r); n > 0 && r.Len() > 0; n-- {
 		ahead := r
 		if size := ahead.Uvarint(); size > uint64(ahead.Len()) {
 			return size

@@ -54,14 +54,16 @@ func ReadTicket(r *wire.Reader) Ticket {
 // TicketOf returns the ticket of a valid item.
 func TicketOf(item []byte) Ticket {
 	r := wire.NewReader(item)
-	h, _ := readHeader(&r)
+	var h Header
+	h.read(&r)
 	return h.Ticket
 }
 
 // AppendTicketed appends a copy of item to dst, with Header.Ticket set to t. item must be valid.
 func AppendTicketed(dst, item []byte, t Ticket) []byte {
 	r := wire.NewReader(item)
-	h, numArgs := readHeader(&r)
+	var h Header
+	numArgs := h.read(&r)
 	h.Ticket = t
 	return append(h.appendHeader(dst, numArgs), item[len(item)-r.Len():]...)
 }

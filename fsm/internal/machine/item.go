@@ -72,17 +72,23 @@ func (m *Machine) ReadItem(item []byte, buf [][]byte) (spec *command.Spec, args 
 
 // ReadItem is like Machine.ReadItem, but takes the number of databases.
 func (c *Catalog) ReadItem(databases int, item []byte, buf [][]byte) (spec *command.Spec, args [][]byte, h logitem.Header, err error) {
-	h, args, err = logitem.Read(item, buf)
+	spec, args, err = c.decode(databases, item, buf, &h)
+	return spec, args, h, err
+}
+
+// decode is ReadItem, but fills in h, which must be zero.
+func (c *Catalog) decode(databases int, item []byte, buf [][]byte, h *logitem.Header) (spec *command.Spec, args [][]byte, err error) {
+	args, err = h.Read(item, buf)
 	if err != nil {
-		return nil, nil, h, err
+		return nil, nil, err
 	}
 	spec, found := c.commands.Lookup(args)
 	known := found == command.Found && spec.Accepts(len(args))
 	mustNotTravel := known && h.Travels && !MayTravel(spec)
 	if !known || h.DB >= databases || mustNotTravel {
-		return nil, nil, h, fmt.Errorf("this version cannot run %.64q with %d arguments on database %d", args[0], len(args)-1, h.DB)
+		return nil, nil, fmt.Errorf("this version cannot run %.64q with %d arguments on database %d", args[0], len(args)-1, h.DB)
 	}
-	return spec, args, h, nil
+	return spec, args, nil
 }
 
 // CheckItem returns an error unless Apply can run the item and its arguments pass ItemHooks.Check or Machine.Check. The leader calls it

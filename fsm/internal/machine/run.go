@@ -17,7 +17,7 @@ func (ctx *Context) Apply(item []byte, seed uint64, out reply.Sink) (completed b
 	m := ctx.Machine
 	decoded := decodedItem{bytes: item}
 	var err error
-	decoded.spec, decoded.args, decoded.header, err = m.ReadItem(item, ctx.Args[:0])
+	decoded.spec, decoded.args, err = m.catalog.decode(m.Settings().Databases, item, ctx.Args[:0], &decoded.header)
 	if err != nil {
 		panic(fmt.Sprintf("fsm: entry %d: %v", m.state.Index, err))
 	}

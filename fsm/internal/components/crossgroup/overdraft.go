@@ -9,7 +9,8 @@ import (
 )
 
 // When a pipeline in one group has stored too much beyond maxmemory, its remaining commands are refused, and the leader admits them again
-// after evictions (fsm/internal/machine/share.go). The commands of a bundle cannot be refused, because other groups may have run later ones. So they wait:
+// after evictions (fsm/internal/machine/share.go). The commands of a bundle cannot be refused, because other groups may have run later ones.
+// So they wait:
 //
 //  1. The section counts the bytes that bundles store beyond the share.
 //  2. Once that is too much, each bundle stops before its next command that may store more than its arguments.
