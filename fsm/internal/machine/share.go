@@ -48,13 +48,17 @@ func (m *Machine) beginOverdraft(size int) {
 // countGrowth must be called when a command has got room for bytes. It does step 1.
 func (m *Machine) countGrowth(bytes int64) {
 	e := &m.entry
-	if !e.Growth.ReliesOnEvictions(m.state) || !e.Growth.ExceedsShare() || e.Growth.Upload > 0 {
+	if !e.Growth.ReliesOnEvictions(m.state) || !m.MayOverdraw(e.Growth.ExceedsShare()) || e.Growth.Upload > 0 {
 		return
 	}
 	prepaid := min(bytes, e.prepaid)
 	e.prepaid -= prepaid
 	m.CountOverdraft(bytes - prepaid)
 }
+
+// MayOverdraw reports whether copies count as overdraft. In a data group they always do: its share includes the node's free memory, which the
+// other groups may be filling at the same time.
+func (m *Machine) MayOverdraw(exceedsShare bool) bool { return exceedsShare || m.group != 0 }
 
 // CountCall must be called when a script has got room for a command that stores its arguments. They may be copies of other values.
 func (m *Machine) CountCall(spec *command.Spec, args [][]byte) {
@@ -63,7 +67,7 @@ func (m *Machine) CountCall(spec *command.Spec, args [][]byte) {
 	}
 }
 
-// CountOverdraft records that a command has stored bytes that its item does not contain, while the data exceeds the share.
+// CountOverdraft records that a command has stored bytes that its item does not contain; see MayOverdraw.
 func (m *Machine) CountOverdraft(bytes int64) {
 	e := &m.entry
 	m.state.Overdraft += bytes

@@ -147,7 +147,7 @@ func (r *runner) promiseRoom(spec *command.Spec, loans []loan, trial *trial) (pr
 // countOverdraft must be called after the changes of a borrowed command have been applied. before was the size of the data.
 func (r *runner) countOverdraft(before int64) {
 	st, growth := r.machine.State(), &r.machine.Entry().Growth
-	if size := st.DataBytes(); growth.ReliesOnEvictions(st) && size > max(before, growth.Share) {
+	if size := st.DataBytes(); growth.ReliesOnEvictions(st) && size > before && r.machine.MayOverdraw(size > growth.Share) {
 		r.machine.CountOverdraft(size - before)
 	}
 }
