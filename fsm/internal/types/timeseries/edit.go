@@ -28,7 +28,8 @@ type edit struct {
 	// Each of these says that the steps are not enough for some receivers, which then get the whole values.
 	wholeForMoves, wholeForFeed, wholeForReplicas bool
 
-	changesRemnant bool // no step says that, so the feed gets the whole values of the keys that have changed
+	// A remnant or a history changes in a way that does not follow from the steps, so the feed gets the whole values of the changed keys.
+	exceedsSteps bool
 }
 
 // A draft is the next value of a key.
@@ -208,7 +209,7 @@ func (e *edit) send() {
 		switch {
 		case isFeed && (e.wholeForFeed || e.wholeForReplicas):
 			ctx.State.Sent.Whole = true
-		case isFeed && e.changesRemnant:
+		case isFeed && e.exceedsSteps:
 		case e.wholeForReplicas:
 			for _, d := range e.drafts {
 				ctx.Host.SendKey(ctx.DBNumber, d.key)

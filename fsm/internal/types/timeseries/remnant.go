@@ -89,7 +89,7 @@ func (e *edit) closeRules(key []byte, source *series, rules []rule) {
 		e.writeDest(&r, result, false)
 		if dest.changed {
 			dest.remnant = &remnant{r.open, r.buckets, min(r.origin, source.samples.First().Time), source.samples.Last().Time}
-			e.changesRemnant = true
+			e.exceedsSteps = true
 			e.relink(dest)
 			e.publish("ts.add:dest", destKey)
 		}
@@ -138,6 +138,6 @@ func (e *edit) dropRemnant(r *rule, newest int64) {
 		e.deleteFromDest(r, start, start)
 	}
 	dest.remnant = nil
-	e.changesRemnant = true
+	e.exceedsSteps = true
 	e.relink(dest)
 }

@@ -17,12 +17,12 @@ func (e *edit) takeOver(source *draft, r *rule, dest *draft, begin int64) {
 	stored, results := source.stored(e.ctx), dest.stored(e.ctx)
 	isNew := r.open.start == noBucket // otherwise the rule has been running in Redis or at an earlier level
 	mayReplace := !isNew || e.ctx.State.Foreign || isLoadedAgain(source, r, dest, begin)
-	switch {
-	case mayReplace || dest.samples.Len() == 0:
-	case dest.remnant != nil:
-		r.origin = dest.remnant.oldest
-	default:
+	if !mayReplace && dest.samples.Len() > 0 {
+		e.exceedsSteps = true // a consumer that repeats the steps may always replace
 		r.origin = dest.samples.First().Time
+		if dest.remnant != nil {
+			r.origin = dest.remnant.oldest
+		}
 	}
 
 	if rem := dest.remnantFor(r); rem != nil && isNew {
