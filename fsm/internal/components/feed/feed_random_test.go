@@ -135,6 +135,16 @@ func TestFeedOfRandomCommands(t *testing.T) {
 	compareMirror(t, l.M, copied.M)
 }
 
+// TestFeedOfSuggestionWithoutScore: the feed has two commands for a score of zero, and they give the same tree.
+func TestFeedOfSuggestionWithoutScore(t *testing.T) {
+	t.Parallel()
+	l, follower := newFeedLog(t), newMirror(t)
+	l.Says(":1", "FT.SUGADD words a 0.1")
+	l.Says(":2", "FT.SUGADD words b 0")
+	follower.follow(l.Take())
+	compareMirror(t, l.M, follower.M)
+}
+
 // TestFeedForRedis86 is the same with a Redis that is no replica. The consumer postpones all deadlines, which have long passed.
 func TestFeedForRedis86(t *testing.T) {
 	t.Parallel()

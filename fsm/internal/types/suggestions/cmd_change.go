@@ -127,6 +127,7 @@ func replicateAdd(ctx *call.Context) {
 func store(ctx *call.Context, d *dictionary, s suggestion, increments bool) (ok bool) {
 	old, _, steps := d.find(s.text)
 	ctx.Spend(s.workToStore() + steps)
+	givenZero := s.score == 0
 	if increments {
 		s.score = toScore(float64(old.score) + float64(s.score))
 	}
@@ -140,6 +141,11 @@ func store(ctx *call.Context, d *dictionary, s suggestion, increments bool) (ok 
 		s.payload = old.payload
 	} else {
 		s.payload = bytes.Clone(s.payload)
+	}
+	if givenZero && s.score == 0 { // take the same two steps as a replica, because the order of the tree depends on earlier scores
+		s.score = 1
+		d.put(ctx.DB.Memory(), s, byScore)
+		s.score = 0
 	}
 	d.put(ctx.DB.Memory(), s, byScore)
 	return true
