@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/stats"
@@ -55,7 +56,8 @@ func (r *Request) awaitProposals() {
 	if r.ctx.Err() != nil { // the request has timed out, which counts as a delay whatever the cause
 		c.Delays.Add(c.Deadline.Began())
 	}
-	input := c.inputWatcher(r.mayWaitLong())
+	onlyBlocks := len(r.calls) == 1 && r.calls[0].is(command.Blocking) // a client of Redis would be waiting too
+	input := c.inputWatcher(!onlyBlocks && r.mayWaitLong())
 	input.Watch()
 	// A forwarded proposal is resent only while a goroutine waits for it, so it must not be held up by a group without a leader. It
 	// therefore gets its own goroutine, unless it is in the first batch.
