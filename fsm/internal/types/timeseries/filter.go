@@ -91,7 +91,7 @@ func (c *condition) unwrapValues(isList bool) {
 	}
 }
 
-// unquote removes one pair of single or double quotes that encloses a text. There are no escapes.
+// unquote strips the single or double quotes around a string. It does not interpret escape sequences.
 func unquote(text string) string {
 	if n := len(text); n >= 2 && text[0] == text[n-1] && (text[0] == '"' || text[0] == '\'') {
 		return text[1 : n-1]
