@@ -81,7 +81,13 @@ func worthReporting(old, current clustermap.Status, age time.Duration) bool {
 // affectsShares reports whether a change of a group's size is large enough to matter to the leaders of other groups, which use the reported
 // sizes to divide maxmemory among the groups. age is the time since this node's last report.
 func affectsShares(change, maxmemory int64, age time.Duration) bool {
-	return maxmemory > 0 && age >= longestPause/2 && max(change, -change) >= max(64<<10, maxmemory/64)
+	return IsSurge(change, maxmemory) || (maxmemory > 0 && age >= longestPause/2 && max(change, -change) >= max(64<<10, maxmemory/64))
+}
+
+// IsSurge reports whether a change of a group's size must be reported at once. Until then, the leaders without a copy of the group take the
+// same memory to be free. The caller must wake the Controller.
+func IsSurge(change, maxmemory int64) bool {
+	return maxmemory > 0 && max(change, -change) >= max(1<<20, maxmemory/16)
 }
 
 // surplus returns a node that should be removed from a group now, or an empty string. A surplus voter stays until all the members that the

@@ -56,6 +56,19 @@ func (s *Set) WakeController() {
 	}
 }
 
+// announceSurge makes the controller report the size of the group, which this node leads, if it has changed by much.
+func (g *Copy) announceSurge(limit int64) {
+	if limit == 0 || g.Number == 0 {
+		return
+	}
+	size := g.Machine.Charged()
+	mapped := g.node.ClusterMap().Group(g.Number)
+	if mapped != nil && controller.IsSurge(size-mapped.Status.Bytes, limit) && controller.IsSurge(size-g.announced.Load(), limit) {
+		g.announced.Store(size)
+		g.set.WakeController()
+	}
+}
+
 // ownershipChanged wakes the group's mover. If the group is sealed (it will never take slots again), it also wakes the controller, which
 // has to report that. The machine calls ownershipChanged under its lock.
 func (g *Copy) ownershipChanged(o *fsm.Ownership) {

@@ -39,6 +39,7 @@ type Copy struct {
 	KeptInTerm    atomic.Uint64 // the last term whose leader said that it would not pass the leadership on to a master
 
 	submitting atomic.Int32 // see beginSubmitting
+	announced  atomic.Int64 // the size at which announceSurge last woke the controller
 	waiters    waiterState  // waiters.go
 	Dropping   atomic.Bool  // dropWaiting, markSilentNodes, vacate or the closing server is proposing items
 }

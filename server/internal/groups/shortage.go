@@ -45,7 +45,9 @@ func (r Refusals) First() string {
 // core.LargestProposal.
 func (g *Copy) admitItems(ctx context.Context, f *forward.Frame) (taken [][]byte, refused Refusals) {
 	items := f.Items
-	evicts := g.Machine.MaxMemory() != 0 && g.Machine.EvictionPolicy() != eviction.NoEviction
+	limit := g.Machine.MaxMemory()
+	g.announceSurge(limit)
+	evicts := limit != 0 && g.Machine.EvictionPolicy() != eviction.NoEviction
 	needsLimit := func(item []byte) bool {
 		return g.Machine.NeedsLimit(item) || (evicts && f.Client != 0 && g.Machine.NeedsShare(item))
 	}
