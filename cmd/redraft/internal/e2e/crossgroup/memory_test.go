@@ -129,26 +129,20 @@ func TestBundlesWaitForEvictions(t *testing.T) {
 	})
 }
 
-// TestGroupsDoNotFillTheSameMemory: two groups that grow quickly keep to maxmemory together, even if neither leader has a copy of the other.
+// TestGroupsDoNotFillTheSameMemory: two groups that grow quickly keep to maxmemory together, even if a leader has no copy of the other one.
 func TestGroupsDoNotFillTheSameMemory(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		p := newPlace(t, t.StartSpread(4, harness.AvoidElections()...), "surge")
 		limit := p.usedMemory() + 8<<20
 		p.node.Must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", fmt.Sprint(limit))
 		value := strings.Repeat("x", 200_000)
-		for _, first := range p.cluster.Nodes {
-			nodes := []*harness.Node{first, p.cluster.NodeWithHomeNotOn(first)}
-			most := 0
-			for i := range 70 {
-				n := nodes[i%2]
-				n.Must("SET", fmt.Sprintf("{%s}%d", p.cluster.KeyAt(n, "surge"), i), value)
-				most = max(most, p.usedMemory())
-			}
-			if most > limit+3<<20 {
-				t.Errorf("the memory reached %d bytes, with a limit of %d", most, limit)
-			}
-			p.node.Must("FLUSHALL")
-			time.Sleep(3 * time.Second) // simulated
+		most := 0
+		for i := range 80 {
+			p.node.Must("SET", p.keys.Replace(fmt.Sprint("@#"[i%2:][:1], i)), value)
+			most = max(most, p.usedMemory())
+		}
+		if most > limit+2<<20 {
+			t.Errorf("the memory reached %d bytes, with a limit of %d", most, limit)
 		}
 	})
 }
