@@ -101,7 +101,8 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	item := itemCall(call.Info, call.Args, c.blockingItem(m, w.Origin, pop))
 	item.traits |= call.traits & queues
 	item.arrival = call.arrival.Predecessors()
-	proposal := c.do(rules{in: g}, item)
+	proposal := c.proposePop(g, item)
+	defer c.pops.Clear()
 	if proposal.Failure == "" {
 		m.Sent(w, c.WroteAt(g.Number))
 		if !core.IsClosed(done) {
@@ -129,6 +130,19 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		}
 		c.conn.HangUp()
 	}
+}
+
+// proposePop is like Client.do, but keeps the buffers, because a worker sends one blocking command after another. The caller must clear
+// c.pops when it is done with the result.
+func (c *Client) proposePop(g *groups.Copy, item Call) *Call {
+	if c.pops == nil {
+		c.pops = &Request{client: c}
+	}
+	c.pops.rules.in = g
+	c.pops.Add(item)
+	result := &c.pops.do()[0]
+	c.pops.rules.in = nil
+	return result
 }
 
 func (c *Client) blockingItem(m *fsm.Machine, o logitem.Origin, pop []byte) []byte {

@@ -91,6 +91,7 @@ type Client struct {
 	pushes  pushState
 	watch   watchState
 	relays  relayState
+	pops    *Request // reused by blockingWrite; nil until needed
 
 	suspended atomic.Bool // a request is in flight, and no goroutine waits for it
 }
