@@ -11,6 +11,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/pubsub"
 )
 
@@ -221,4 +222,36 @@ func TestSubscriptionPrecedesWatchCheck(t *testing.T) {
 			t.Errorf("got %s; subscribed at the last read: %t", got, subscribed.Load())
 		}
 	})
+}
+
+// TestUnplacedMessagesDisconnect: a client is disconnected if its node cannot tell which messages follow the transaction that subscribes.
+func TestUnplacedMessagesDisconnect(t *testing.T) {
+	t.Parallel()
+	for name, disturb := range map[string]func(*threeGroups){
+		"the marks may be missing": func(c *threeGroups) { c.failReads(context.DeadlineExceeded) },
+		"a group that has lost its slots publishes": func(c *threeGroups) {
+			c.apply(1, logitem.Append(nil, 0, [][]byte{[]byte("publish"), []byte("c"), []byte("unplaced")}))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t testing.TB) {
+				groups := startThreeGroups(t)
+				groups.move(slots.Range(0, 8191), 1, 2)
+				var once sync.Once
+				groups.onPropose(func(_ context.Context, _ int, items [][]byte) error {
+					if bytes.Contains(items[0], []byte("set")) {
+						once.Do(func() { disturb(groups) })
+					}
+					return nil
+				})
+				c := groups.client
+				c.send("multi", "subscribe c", "set k v")
+				c.expectReplies("+OK", "+QUEUED", "+QUEUED")
+				c.send("exec")
+				c.expectClosed()
+				groups.failReads(nil)
+				groups.node.dial().expect("get k", "v")
+			})
+		})
+	}
 }

@@ -2,6 +2,7 @@ package crossgroup_test
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -37,4 +38,45 @@ func TestVictimsCanBeEvicted(t *testing.T) {
 	if want := []string{"{a}free", "{a}written"}; !slices.Equal(keys, want) {
 		t.Errorf("the victims are %q, want %q", keys, want)
 	}
+}
+
+// TestBundleWaitsToBeReadmitted: a bundle that has stored too much waits, even across a restart. It gets OOM if nothing could be evicted.
+func TestBundleWaitsToBeReadmitted(t *testing.T) {
+	t.Parallel()
+	const size = 1_000_000
+	l, _ := machinetest.TwoGroups(t)
+	l.Config("maxmemory-policy", "allkeys-lru")
+	limited := func(item []byte) []byte {
+		return fsm.WithLimits(item, fsm.Limits{Data: 1 << 40, Share: 2.5 * size, Overdraft: l.M.Overdraft()}, "")
+	}
+	wantValues := func(when string, want int64) {
+		t.Helper()
+		if got := l.DataBytes() / size; got != want {
+			t.Fatalf("%s: %d values are stored, want %d", when, got, want)
+		}
+	}
+	var commands []logitem.Draft
+	for i := range 10 {
+		commands = append(commands, logitem.Draft{Args: componenttest.Words(fmt.Sprintf("SETRANGE {a}%d %d x", i, size))})
+	}
+	head := crossgroup.Head{ID: headOf(1).ID, Groups: []int{0}, Bundle: true}
+	bundle := crossgroup.DraftPart(nil, head.Append(nil), binary.AppendUvarint(nil, 0), commands)
+	l.Expect("+OK", limited(bundle.Encode()))
+	wantValues("at first", 4)
+
+	overdraft := l.M.Overdraft()
+	l.Restart()
+	if got := l.M.Overdraft(); got != overdraft || got == 0 {
+		t.Errorf("the overdraft is %d after a restart, and was %d", got, overdraft)
+	}
+	l.Stamp += 5000 // the queue tries the bundle again
+	l.Says("+OK", "SET {a}other 1")
+	wantValues("after a restart", 4)
+
+	l.Expect("+OK", limited(crossgroup.Readmit()))
+	wantValues("after a readmission", 6)
+
+	l.Expect("+OK", l.M.AdmitShort(crossgroup.Readmit(), false))
+	wantValues("after a readmission without memory", 6)
+	l.Says(":6", "EXISTS {a}0 {a}1 {a}2 {a}3 {a}4 {a}5 {a}6 {a}7 {a}8 {a}9") // the bundle no longer holds them
 }

@@ -129,6 +129,31 @@ func TestBundlesWaitForEvictions(t *testing.T) {
 	})
 }
 
+// TestBundlesOutlastRequestTimeout: a client waits for its pipeline as long as the evictions let that advance.
+func TestBundlesOutlastRequestTimeout(t *testing.T) {
+	const commands, requestTimeout = 60, 2 * time.Second
+	harness.AlwaysSimulated(t, func(t *harness.T) {
+		p := newPlace(t, t.StartSpread(4, harness.AvoidElections("--request-timeout", fmt.Sprint(requestTimeout.Milliseconds()))...), "slow")
+		c := p.connect(p.node)
+		c.run(fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", p.usedMemory()+8<<20), "OK")
+		for _, n := range p.cluster.Nodes {
+			defer n.Delay(50 * time.Millisecond)()
+		}
+		var lines []string
+		for i := range commands {
+			lines = append(lines, fmt.Sprintf("SETRANGE %s%d 999999 x", "@#"[i%2:][:1], i))
+		}
+		began := time.Now()
+		c.send(lines...)
+		for range lines {
+			c.expect("1000000")
+		}
+		if took := time.Since(began); took < 2*requestTimeout {
+			t.Errorf("the pipeline took only %v, so it has not tested the timeout", took)
+		}
+	})
+}
+
 // TestGroupsDoNotFillTheSameMemory: two groups that grow quickly keep to maxmemory together, even if a leader has no copy of the other one.
 func TestGroupsDoNotFillTheSameMemory(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
