@@ -2,6 +2,7 @@ package capture
 
 import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
@@ -15,23 +16,40 @@ const (
 // CopyKeys returns the frames of a page with about count keys, and the cursor after them. The function wants chooses the keys. more is
 // false at the end of the database. The page ends before a slot of another group, and before a key that does not fit. An expired key is
 // included if it has not been deleted yet.
+//
+// A page repeats the earlier keys that feed its own (module.Feeds). The target has dropped their links if they have changed in between,
+// because it lacked the other ends.
 func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64, wants changefeed.Chooser,
 	fits changefeed.SizeChooser) (frames []byte, next uint64, more bool) {
 	page := newPageWriter(db, from.DB, now)
 	refused := false
-	visit := func(ref keyspace.Ref) {
+	offer := func(ref keyspace.Ref) (added bool) {
 		wanted, more := wants(db.Key(ref))
 		if !more {
 			count = 0
 		}
 		if !wanted || refused {
-			return
+			return false
 		}
 		size := page.measure(ref)
 		refused = !fits(db.Key(ref), size)
 		if !refused {
 			page.add(ref, size)
 			count--
+		}
+		return !refused
+	}
+	repeated := map[string]bool{}
+	visit := func(ref keyspace.Ref) {
+		if !offer(ref) {
+			return
+		}
+		for _, key := range db.LinksAt(ref) {
+			other, found := db.Find([]byte(key))
+			if found && !repeated[key] && other.Cursor() < from.Cursor && !db.Hidden(other) && module.Feeds(db.ModuleAt(other)) {
+				repeated[key] = true
+				offer(other)
+			}
 		}
 	}
 	for at, visits := from.Cursor, 1; ; at, visits = next, visits+1 {
