@@ -41,6 +41,7 @@ type Disk struct {
 type inode struct {
 	names, durable map[string]*inode // a directory's current names, and its durable names; nil for a file
 	links          int               // the number of names that it has now
+	holes          int64             // the bytes of a bbolt file that have never been written, and so take no space
 	content
 }
 
@@ -130,6 +131,17 @@ func (d *Disk) resize(n *inode, size int64) {
 	}
 	n.size = size
 }
+
+// setHoles records how many bytes of a file take no space. The caller holds mu.
+func (d *Disk) setHoles(n *inode, holes int64) {
+	if n.links > 0 {
+		d.used -= holes - n.holes
+	}
+	n.holes = holes
+}
+
+// space returns how many bytes of the disk a file takes.
+func (n *inode) space() int64 { return n.size - n.holes }
 
 // A place is a name in a directory.
 type place struct {

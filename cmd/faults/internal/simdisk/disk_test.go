@@ -226,3 +226,19 @@ func TestAtticIsEmptied(t *testing.T) {
 		t.Errorf("%d files and %d changes are kept (%v)", len(kept), len(d.disk.pending), err)
 	}
 }
+
+// TestTransactionsPayForWhatTheyWrite: as on a real disk, extending a file takes no space until its pages are written.
+func TestTransactionsPayForWhatTheyWrite(t *testing.T) {
+	const capacity = 8 << 20
+	d := newTestDisk(t, capacity)
+	path := d.path("f")
+	d.must(d.files.Transact(path, func() error { return errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, 2*capacity)) }))
+	err := d.files.Transact(path, func() error { return os.WriteFile(path, make([]byte, 2*capacity), 0o600) })
+	if !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("writing the pages: got %v", err)
+	}
+	d.must(d.files.Remove(path))
+	if free, _, _ := d.mount.Space(""); free != capacity {
+		t.Errorf("%d bytes are free without files, want %d", free, capacity)
+	}
+}

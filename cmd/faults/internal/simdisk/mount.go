@@ -220,10 +220,13 @@ func (m *Mount) Transact(name string, change func() error) error {
 			d.record(edit{p, &inode{}})
 		}
 		n := p.inode()
-		if info.Size()-n.size > free {
+		const blockSize = 512
+		space := min(info.Size(), info.Sys().(*syscall.Stat_t).Blocks*blockSize) // bbolt extends its file by up to 16 MiB without writing them
+		if space-n.space() > free {
 			failed = cmp.Or(failed, error(syscall.ENOSPC))
 		}
 		d.resize(n, info.Size())
+		d.setHoles(n, info.Size()-space)
 		n.content.sync()
 		return failed
 	})

@@ -53,7 +53,7 @@ func (d *Disk) setName(dir *inode, name string, target *inode) {
 	if old := dir.names[name]; old != nil {
 		old.links--
 		if old.links == 0 {
-			d.used -= old.size
+			d.used -= old.space()
 		}
 	}
 	if target == nil {
@@ -63,7 +63,7 @@ func (d *Disk) setName(dir *inode, name string, target *inode) {
 	dir.names[name] = target
 	target.links++
 	if target.links == 1 {
-		d.used += target.size
+		d.used += target.space()
 	}
 }
 
