@@ -8,11 +8,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/causal"
 	"github.com/redraftdb/redraft/server/relay"
 	"github.com/redraftdb/redraft/server/resp"
 )
@@ -213,5 +216,45 @@ func TestRelayedReplyHasItsPosition(t *testing.T) {
 		if got, want := past.Time(), m.LastTime(); got != want {
 			t.Errorf("later scripts follow the time %d, want %d", got, want)
 		}
+	})
+}
+
+// TestHeldMessagesEndWithTheirSubscribers: a node drops messages while it has no subscriber. So the next one must not get the earlier messages
+// that were still waiting for a group.
+func TestHeldMessagesEndWithTheirSubscribers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		groups := startThreeGroups(t)
+		publish := func(message string, a logitem.Arrival) {
+			groups.apply(0, logitem.Header{Arrival: a}.Append(nil, [][]byte{[]byte("publish"), []byte("c"), []byte(message)}))
+			synctest.Wait()
+		}
+		first, second := groups.node.dial(), groups.node.dial()
+		first.expect("subscribe c", "[subscribe c :1]")
+		back := make(chan struct{})
+		groups.onRead(func(ctx context.Context, group int) error {
+			if group == 0 {
+				return nil
+			}
+			select {
+			case <-back:
+				return nil
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		})
+		var past causal.Past
+		past.NoteEntry(1, 1000)
+		publish("held", logitem.Arrival{Causes: past.Causes(func(int) bool { return true })})
+		time.Sleep(200 * time.Millisecond)
+		second.send("subscribe c")
+		time.Sleep(1900 * time.Millisecond) // it waits for two seconds, so the node is without a subscriber only for a moment
+		first.expect("quit", "+OK")
+		synctest.Wait()
+		publish("dropped", logitem.Arrival{})
+		second.expectReplies("[subscribe c :1]")
+		close(back)
+		publish("later", logitem.Arrival{})
+		second.expectReplies("[message c later]")
 	})
 }

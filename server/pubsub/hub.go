@@ -27,6 +27,8 @@ type Hub struct {
 	len   atomic.Int64 // number of subscriptions. Publish does not lock the mutex if there are none
 	bytes atomic.Int64 // see Size
 
+	emptied atomic.Uint64 // see TimesEmptied
+
 	// OnChange, if not nil, is called when the number of a topic's subscribers changes, with the Hub locked. It must not call the Hub.
 	// It is set before the Hub is used.
 	OnChange func(kind Kind, name string)
@@ -114,7 +116,9 @@ func (h *Hub) add(s *Subscriber, kind Kind, name string, hidden bool) {
 
 // changed adds delta to the number of subscriptions, and calls OnChange. delta is negative if subscriptions have ended.
 func (h *Hub) changed(kind Kind, name string, delta int64) {
-	h.len.Add(delta)
+	if h.len.Add(delta) == 0 {
+		h.emptied.Add(1)
+	}
 	if h.OnChange != nil {
 		h.OnChange(kind, name)
 	}
@@ -396,6 +400,9 @@ func (h *Hub) Count(kind Kind) int {
 
 // Len returns the total number of subscriptions.
 func (h *Hub) Len() int64 { return h.len.Load() }
+
+// TimesEmptied returns how often the last subscription has ended.
+func (h *Hub) TimesEmptied() uint64 { return h.emptied.Load() }
 
 // Size returns the approximate memory of all subscriptions in bytes.
 func (h *Hub) Size() int64 { return h.bytes.Load() }

@@ -58,6 +58,7 @@ func (s *Set) deliver(group int, index uint64, to pubsub.Audience, p fsm.Publica
 	hub := s.node.Hub
 	p.From = group
 	p.Index = index
+	emptied := hub.TimesEmptied()
 	if hub.Len() == 0 || index == 0 {
 		return hub.PublishTo(to, p, budget)
 	}
@@ -70,6 +71,9 @@ func (s *Set) deliver(group int, index uint64, to pubsub.Audience, p fsm.Publica
 		kept.Channel = bytes.Clone(p.Channel)
 		kept.Message = bytes.Clone(p.Message)
 		return func() {
+			if hub.TimesEmptied() != emptied { // later messages may have been dropped since, so a new subscriber would see a gap
+				return
+			}
 			s.heldEntry = index
 			hub.PublishTo(to, kept, s.heldBudget)
 		}
