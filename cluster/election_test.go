@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -76,5 +77,34 @@ func TestLeaderEndsAfterPromotion(t *testing.T) {
 			t.Error("the new leader lacks the change of the membership")
 		}
 		c.checkEqual()
+	})
+}
+
+// TestPromotionIsLost: only the leader and the new node have the entry that gives it a vote, and the next leader replaces that entry. The
+// node must ask again.
+func TestPromotionIsLost(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		leader, others := c.leader(), c.followers()
+		var wantsVote atomic.Bool
+		joiner := c.add(func(o *Options) { o.WantsVote = wantsVote.Load })
+		c.checkEqual()
+		for _, n := range others {
+			c.net.cut(n.Addr())
+		}
+		wantsVote.Store(true)
+		redistest.Eventually(t, "the new node to get the entry", func() bool { return joiner.Status(0).Voter })
+		leader.kill()
+		c.net.cut(joiner.Addr())
+		time.Sleep(20 * time.Second) // its request ends
+		for _, n := range others {
+			c.net.heal(n.Addr())
+		}
+		next := c.leader(leader, joiner)
+		next.put("a=1")
+		c.net.heal(joiner.Addr())
+		redistest.Eventually(t, "the new node to catch up and to get a vote", func() bool {
+			return joiner.machine.get("a") == "1" && joiner.Status(0).Voter
+		})
 	})
 }

@@ -89,7 +89,8 @@ func (r *Registration) Step() bool {
 		return false
 	}
 	self, ok := r.Members.Find(r.Self.ID)
-	needsNoVote := r.Replica || self.Suffrage == raft.Voter || r.Members.HasHadVote() // a demoted node does not ask again
+	hasVote := self.Suffrage == raft.Voter && r.Members.IsCommittedVoter() // the next leader may replace an entry that is not committed
+	needsNoVote := r.Replica || hasVote || r.Members.HasHadVote()          // a demoted node does not ask again
 	if ok && needsNoVote {
 		r.Dir.TrySave(r.Log, func(id *datadir.Identity) { id.Joining = false })
 		return true

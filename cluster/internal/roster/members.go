@@ -134,6 +134,16 @@ func (m *Members) IsCommitted(member raft.Server) bool {
 	return ok && s.Address == member.Address
 }
 
+// IsCommittedVoter reports whether the last membership that is known to be committed gives this node a vote.
+func (m *Members) IsCommittedVoter() bool {
+	servers := m.committed.Load()
+	if servers == nil {
+		return false
+	}
+	self, ok := FindServer(*servers, m.Self.RaftID())
+	return ok && self.Suffrage == raft.Voter
+}
+
 // NoteVote records whether the membership at index, which is being applied, makes this node a voter after its latest join.
 func (m *Members) NoteVote(index uint64, members raft.Configuration) {
 	self, ok := FindServer(members.Servers, m.Self.RaftID())
