@@ -126,22 +126,22 @@ func (m *Members) SetCommitted(servers []raft.Server) {
 
 // IsCommitted reports whether the last membership that is known to be committed lists the member at the given address.
 func (m *Members) IsCommitted(member raft.Server) bool {
-	servers := m.committed.Load()
-	if servers == nil {
-		return false
-	}
-	s, ok := FindServer(*servers, member.ID)
+	s, ok := m.findCommitted(member.ID)
 	return ok && s.Address == member.Address
 }
 
 // IsCommittedVoter reports whether the last membership that is known to be committed gives this node a vote.
 func (m *Members) IsCommittedVoter() bool {
+	self, ok := m.findCommitted(m.Self.RaftID())
+	return ok && self.Suffrage == raft.Voter
+}
+
+func (m *Members) findCommitted(id raft.ServerID) (_ raft.Server, ok bool) {
 	servers := m.committed.Load()
 	if servers == nil {
-		return false
+		return raft.Server{}, false
 	}
-	self, ok := FindServer(*servers, m.Self.RaftID())
-	return ok && self.Suffrage == raft.Voter
+	return FindServer(*servers, id)
 }
 
 // NoteVote records whether the membership at index, which is being applied, makes this node a voter after its latest join.

@@ -22,46 +22,65 @@ const (
 func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64, wants changefeed.Chooser,
 	fits changefeed.SizeChooser) (frames []byte, next uint64, more bool) {
 	page := newPageWriter(db, from.DB, now)
-	refused := false
-	offer := func(ref keyspace.Ref) (added bool) {
-		wanted, more := wants(db.Key(ref))
-		if !more {
-			count = 0
-		}
-		if !wanted || refused {
-			return false
-		}
-		size := page.measure(ref)
-		refused = !fits(db.Key(ref), size)
-		if !refused {
-			page.add(ref, size)
-			count--
-		}
-		return !refused
-	}
-	repeated := map[string]bool{}
-	visit := func(ref keyspace.Ref) {
-		if !offer(ref) {
-			return
-		}
-		for _, key := range db.LinksAt(ref) {
-			other, found := db.Find([]byte(key))
-			if found && !repeated[key] && other.Cursor() < from.Cursor && !db.Hidden(other) && module.Feeds(db.ModuleAt(other)) {
-				repeated[key] = true
-				offer(other)
-			}
-		}
-	}
+	keys := selection{page: page, start: from.Cursor, wants: wants, fits: fits, left: count, repeated: map[string]bool{}}
 	for at, visits := from.Cursor, 1; ; at, visits = next, visits+1 {
 		before := len(page.out.Frames)
-		next = db.ScanToHidden(at, 1, visit)
-		if refused { // no cursor lies between the keys of one step, so leave the whole step to the next page
+		next = db.ScanToHidden(at, 1, keys.visit)
+		if keys.refused { // no cursor lies between the keys of one step, so leave the whole step to the next page
 			return page.out.Frames[:before], at, true
 		}
-		if next == 0 || next == at || count <= 0 || visits == pageVisits || len(page.out.Frames) >= pageBytes {
+		if next == 0 || next == at || keys.left <= 0 || visits == pageVisits || len(page.out.Frames) >= pageBytes {
 			return page.out.Frames, next, next != 0
 		}
 	}
+}
+
+// A selection decides which keys go into a page.
+type selection struct {
+	page  *pageWriter
+	start uint64 // the cursor at which the page begins
+	wants changefeed.Chooser
+	fits  changefeed.SizeChooser
+
+	left     int             // how many more keys the page should get
+	refused  bool            // a key did not fit
+	repeated map[string]bool // the keys of earlier pages that have been offered again
+}
+
+// visit offers a key, and then the keys of earlier pages that feed it.
+func (s *selection) visit(ref keyspace.Ref) {
+	added := s.offer(ref)
+	if !added {
+		return
+	}
+	db := s.page.db
+	for _, key := range db.LinksAt(ref) {
+		other, found := db.Find([]byte(key))
+		if found && !s.repeated[key] && other.Cursor() < s.start && !db.Hidden(other) && module.Feeds(db.ModuleAt(other)) {
+			s.repeated[key] = true
+			s.offer(other)
+		}
+	}
+}
+
+// offer adds a key to the page, if it is wanted and fits.
+func (s *selection) offer(ref keyspace.Ref) (added bool) {
+	key := s.page.db.Key(ref)
+	wanted, more := s.wants(key)
+	if !more {
+		s.left = 0
+	}
+	if !wanted || s.refused {
+		return false
+	}
+	size := s.page.measure(ref)
+	if !s.fits(key, size) {
+		s.refused = true
+		return false
+	}
+	s.page.add(ref, size)
+	s.left--
+	return true
 }
 
 // A pageWriter collects the frames of a page. It measures each key first, because a key's size in memory is only an estimate of the size of
