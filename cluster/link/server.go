@@ -14,7 +14,7 @@ import (
 
 // serverConn is the accepting end of a connection for calls. It receives requests and sends the answers.
 //
-// It has a reader, which is the goroutine that authenticated the peer, a writer, and a goroutine for each request that is being
+// It has a reader, which is the goroutine that authenticated the peer, a writer, and a worker for each request that is being
 // handled. A slot is taken for each request until its answer has been encoded. There are as many slots as a well-behaved peer
 // needs; if a peer sends more requests, the reader waits until a slot is free. The reader, the writer, keepalive and Close may all call
 // fail, which closes the connection and cancels the handlers. The reader waits for the writer and the handlers.
@@ -27,6 +27,8 @@ type serverConn struct {
 	ctx          context.Context // of the handlers
 	cancel       context.CancelFunc
 	slots        chan struct{}
+	requests     chan frame // from the reader to the idle workers; it has no buffer
+	idleWorkers  atomic.Int32
 	active       atomic.Bool // since the last check, data has arrived or a write of writeSize bytes has completed
 	silentChecks int         // checks in a row without activity; used by checkAlive only
 
@@ -42,7 +44,8 @@ type serverConn struct {
 
 // serve answers the requests of an authenticated peer until the connection breaks.
 func (l *Link) serve(conn net.Conn, from Peer) {
-	s := &serverConn{link: l, from: from.ID, created: time.Now(), conn: conn, slots: make(chan struct{}, maxInFlight)}
+	s := &serverConn{link: l, from: from.ID, created: time.Now(), conn: conn, slots: make(chan struct{}, maxInFlight),
+		requests: make(chan frame)}
 	s.ctx, s.cancel = context.WithCancel(context.WithValue(l.ctx, callerKey{}, from))
 	s.writer = newFrameWriter(conn, &s.active, s.fill)
 	tracked := l.track(s)
@@ -63,8 +66,9 @@ func (l *Link) serve(conn net.Conn, from Peer) {
 	}
 }
 
-// read receives requests until the connection breaks, and handles each on a goroutine that it adds to running.
+// read receives requests until the connection breaks, and gives each to a worker. It adds new workers to running.
 func (s *serverConn) read(running *sync.WaitGroup) error {
+	defer close(s.requests)
 	r := bufio.NewReaderSize(activityReader{s.conn, &s.active}, readBufferSize)
 	for {
 		request, err := readFrame(r, s.link.options.maxFrame)
@@ -80,7 +84,29 @@ func (s *serverConn) read(running *sync.WaitGroup) error {
 		case <-s.ctx.Done():
 			return s.ctx.Err()
 		}
-		running.Go(panics.Guard(s.link.fatal, func() { s.handle(request) }))
+		select {
+		case s.requests <- request:
+		default:
+			running.Go(panics.Guard(s.link.fatal, s.work))
+			s.requests <- request
+		}
+	}
+}
+
+// maxIdleWorkers limits the workers of a connection that wait for a request. They are kept because a new goroutine would have to grow its
+// stack several times, which costs more than handling a small request.
+const maxIdleWorkers = 32
+
+// work handles requests until the reader has ended, or enough other workers are idle.
+func (s *serverConn) work() {
+	request, ok := <-s.requests
+	for ok {
+		s.handle(request)
+		ok = false
+		if s.idleWorkers.Add(1) <= maxIdleWorkers {
+			request, ok = <-s.requests
+		}
+		s.idleWorkers.Add(-1)
 	}
 }
 
