@@ -45,6 +45,9 @@ func (db *Database) Check() error {
 		case ref.Encoding().expiring():
 			bytes -= fieldIndexSize
 		}
+		if len(db.LinksOf(key)) != len(db.LinksAt(ref)) {
+			report("the links of %q are not found by its name", key)
+		}
 		if ref.has(flagObject) {
 			objects++
 			if db.objects.items[ref.object()].value == nil {

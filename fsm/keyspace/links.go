@@ -19,6 +19,15 @@ func (db *Database) LinksAt(ref Ref) []string {
 	return nil
 }
 
+// LinksOf is like LinksAt, but takes a key. It does not look the key up if the database has never had a value that may have links.
+func (db *Database) LinksOf(key []byte) []string {
+	if !db.objects.hadLinked {
+		return nil
+	}
+	ref, _ := db.Find(key)
+	return db.LinksAt(ref)
+}
+
 // OnUnlink sets the function that is called with each key that a value names when the value is deleted, replaced or moved. f may be nil.
 func (db *Database) OnUnlink(f func(key string)) { db.onUnlink = f }
 

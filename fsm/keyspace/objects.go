@@ -3,6 +3,7 @@ package keyspace
 import (
 	"encoding/binary"
 
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
@@ -17,7 +18,8 @@ type objects struct {
 	free    []uint32 // numbers without an object
 	retired int      // the number of dropped objects that a view still sees
 
-	offered []byte // see Database.Offer
+	offered   []byte // see Database.Offer
+	hadLinked bool   // a module.Linked value has been added. It differs between nodes, so it may only save work
 
 	bytes        int64 // memory of the objects outside the arena
 	retiredBytes int64 // the same, for objects that only a view sees
@@ -83,6 +85,9 @@ func (o *objects) count(it *object) {
 		it.latent = v.Latent()
 	case value.Sparse:
 		it.unallocated = v.Unallocated()
+	}
+	if _, ok := it.value.(module.Linked); ok {
+		o.hadLinked = true
 	}
 	o.bytes += it.bytes
 	o.unallocated += it.unallocated

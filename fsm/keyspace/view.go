@@ -34,7 +34,7 @@ func (db *Database) Freeze() *View {
 		pin:     db.mem.Pin(),
 		cells:   db.mem.Arena.Frozen(),
 		slots:   slices.Clone(db.slots),
-		objects: objects{items: db.objects.items},
+		objects: objects{items: db.objects.items, hadLinked: db.objects.hadLinked},
 		keys:    db.keys,
 		expires: db.storedExpires(),
 	}

@@ -67,59 +67,77 @@ type holder struct {
 	by *Transaction
 }
 
-// holders has the holds of all proposed transactions. Those of each slot are in the order of their transactions.
-type holders map[uint16][]holder
+// holders has the holds of all proposed transactions.
+type holders struct {
+	lines      map[uint16][]holder // by slot, in the order of the transactions; never empty
+	hasBarrier bool                // there is a line for Barrier
+}
 
-// before returns the holders of a slot whose transactions run before t.
-func (all holders) before(slot uint16, t *Transaction) []holder {
-	line := all[slot]
+// before returns the holders in a line whose transactions run before t.
+func before(line []holder, t *Transaction) []holder {
 	n, _ := slices.BinarySearchFunc(line, t, func(h holder, t *Transaction) int { return h.by.compare(t) })
 	return line[:n]
 }
 
 // rivalSlots returns the slots whose holders may overlap a hold, in ascending order. The result may refer to room.
-func (all holders) rivalSlots(h *Hold, room *[2]uint16) []uint16 {
+func (all *holders) rivalSlots(h *Hold, room *[2]uint16) []uint16 {
 	if h.Slot == Barrier {
-		return slices.Sorted(maps.Keys(all))
+		return slices.Sorted(maps.Keys(all.lines))
 	}
 	*room = [2]uint16{h.Slot, Barrier}
-	return room[:]
+	if all.hasBarrier {
+		return room[:]
+	}
+	return room[:1]
 }
 
-func (all holders) add(t *Transaction) {
+func (all *holders) add(t *Transaction) {
+	own := make([]holder, len(t.Holds)) // the memory of the lines that t begins
 	for i := range t.Holds {
 		h := &t.Holds[i]
-		all[h.Slot] = slices.Insert(all[h.Slot], len(all.before(h.Slot, t)), holder{h, t})
+		own[i] = holder{h, t}
+		all.hasBarrier = all.hasBarrier || h.Slot == Barrier
+		line := all.lines[h.Slot]
+		if line == nil {
+			all.lines[h.Slot] = own[i : i+1 : i+1]
+			continue
+		}
+		t.sharesSlot = true
+		line[0].by.sharesSlot = true // if the line has others, they all know already
+		all.lines[h.Slot] = slices.Insert(line, len(before(line, t)), own[i])
 	}
 }
 
 // remove removes the holds of t, whose timestamp must be the same as when they were added.
-func (all holders) remove(t *Transaction) {
+func (all *holders) remove(t *Transaction) {
 	for i := range t.Holds {
 		slot := t.Holds[i].Slot
-		line := all[slot]
-		at := len(all.before(slot, t))
-		switch {
+		line := all.lines[slot]
+		switch at := len(before(line, t)); {
 		case len(line) == 1:
-			delete(all, slot)
+			delete(all.lines, slot)
+			all.hasBarrier = all.hasBarrier && slot != Barrier
 		case at == 0: // the usual case, which must not copy a long line
 			line[0] = holder{}
-			all[slot] = line[1:]
+			all.lines[slot] = line[1:]
 		default:
-			all[slot] = slices.Delete(line, at, at+1)
+			all.lines[slot] = slices.Delete(line, at, at+1)
 		}
 	}
 }
 
 // predecessors yields the nearest predecessors of t, perhaps several times. Any other predecessor of t is a predecessor of one of them, directly
 // or through others.
-func (all holders) predecessors(t *Transaction) iter.Seq[*Transaction] {
+func (all *holders) predecessors(t *Transaction) iter.Seq[*Transaction] {
 	return func(yield func(*Transaction) bool) {
+		if !t.sharesSlot && !all.hasBarrier {
+			return
+		}
 		var room [2]uint16
 		for i := range t.Holds {
 			own := &t.Holds[i]
 			for _, slot := range all.rivalSlots(own, &room) {
-				line := all.before(slot, t)
+				line := before(all.lines[slot], t)
 				for at := len(line) - 1; at >= 0; at-- { // slices.Backward would allocate here
 					earlier := line[at]
 					if !earlier.overlaps(own) {
@@ -138,7 +156,7 @@ func (all holders) predecessors(t *Transaction) iter.Seq[*Transaction] {
 }
 
 // followsOnly reports whether ok returns true for all the nearest predecessors of t.
-func (all holders) followsOnly(t *Transaction, ok func(*Transaction) bool) bool {
+func (all *holders) followsOnly(t *Transaction, ok func(*Transaction) bool) bool {
 	for earlier := range all.predecessors(t) {
 		if !ok(earlier) {
 			return false
@@ -148,18 +166,18 @@ func (all holders) followsOnly(t *Transaction, ok func(*Transaction) bool) bool 
 }
 
 // isFirst reports whether t has no predecessors.
-func (all holders) isFirst(t *Transaction) bool {
+func (all *holders) isFirst(t *Transaction) bool {
 	return all.followsOnly(t, func(*Transaction) bool { return false })
 }
 
 // awaitsWriter reports whether a predecessor of t may still change a key that t watches.
-func (all holders) awaitsWriter(t *Transaction) bool {
+func (all *holders) awaitsWriter(t *Transaction) bool {
 	for i := range t.Holds {
 		own := &t.Holds[i]
 		if own.Use&Watches == 0 {
 			continue
 		}
-		for _, earlier := range all.before(own.Slot, t) {
+		for _, earlier := range before(all.lines[own.Slot], t) {
 			if earlier.Use&Writes != 0 && earlier.overlaps(own) {
 				return true
 			}
@@ -172,21 +190,21 @@ func (all holders) awaitsWriter(t *Transaction) bool {
 // reading it.
 func (q *Queue) HoldsKey(slot uint16, key []byte, write bool) bool {
 	holds := func(h holder) bool { return (write || h.Use&Writes != 0) && h.has(key) }
-	return slices.ContainsFunc(q.holders[slot], holds) || (write && q.barsWrites())
+	return slices.ContainsFunc(q.holders.lines[slot], holds) || (write && q.barsWrites())
 }
 
 // barsWrites reports whether a pending transaction holds a Barrier with Writes.
 func (q *Queue) barsWrites() bool {
-	return slices.ContainsFunc(q.holders[Barrier], func(h holder) bool { return h.Use&Writes != 0 })
+	return q.holders.hasBarrier && slices.ContainsFunc(q.holders.lines[Barrier], func(h holder) bool { return h.Use&Writes != 0 })
 }
 
 // HoldsSlot reports whether a pending transaction holds any key of a slot, for any use.
-func (q *Queue) HoldsSlot(slot uint16) bool { return len(q.holders[slot]) > 0 || q.barsWrites() }
+func (q *Queue) HoldsSlot(slot uint16) bool { return len(q.holders.lines[slot]) > 0 || q.barsWrites() }
 
 // Holders yields the pending transactions that hold a key, in order, each with its use of the key.
 func (q *Queue) Holders(slot uint16, key []byte) iter.Seq2[*Transaction, Use] {
 	return func(yield func(*Transaction, Use) bool) {
-		for _, h := range q.holders[slot] {
+		for _, h := range q.holders.lines[slot] {
 			if h.has(key) && !yield(h.by, h.Use) {
 				return
 			}

@@ -85,7 +85,8 @@ func (m *message) read(r *wire.Reader) (ok bool) {
 // CheckMessages returns an error unless b is a sequence of messages.
 func CheckMessages(b []byte) error {
 	var m message
-	for r := wire.NewReader(b); r.Len() > 0; {
+	r := wire.NewReader(b)
+	for r.Len() > 0 {
 		if !m.read(&r) {
 			return ErrFormat
 		}
@@ -111,7 +112,8 @@ func LastMessages(b []byte, n uint64) []byte {
 func readMessages(b []byte) iter.Seq[*message] {
 	return func(yield func(*message) bool) {
 		var m message
-		for r := wire.NewReader(b); r.Len() > 0; {
+		r := wire.NewReader(b)
+		for r.Len() > 0 {
 			if !m.read(&r) || !yield(&m) {
 				return
 			}

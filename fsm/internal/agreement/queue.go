@@ -27,7 +27,9 @@ type Queue struct {
 }
 
 // NewQueue returns an empty queue.
-func NewQueue() *Queue { return &Queue{known: map[ID]*Transaction{}, holders: holders{}} }
+func NewQueue() *Queue {
+	return &Queue{known: map[ID]*Transaction{}, holders: holders{lines: map[uint16][]holder{}}}
+}
 
 // Len returns the number of pending transactions.
 func (q *Queue) Len() int { return len(q.pending) }
@@ -74,7 +76,7 @@ func (q *Queue) Propose(part Part, own int, now int64) (accepted bool) {
 	var room [2]uint16
 	for i := range part.Holds {
 		for _, slot := range q.holders.rivalSlots(&part.Holds[i], &room) {
-			if line := q.holders[slot]; len(line) > 0 {
+			if line := q.holders.lines[slot]; len(line) > 0 {
 				t.timestamp = max(t.timestamp, line[len(line)-1].by.timestamp+1)
 			}
 		}
@@ -103,7 +105,7 @@ func (q *Queue) rejects(part *Part, mentioned *Transaction, now int64) bool {
 	for i := range part.Holds {
 		own := &part.Holds[i]
 		for _, slot := range q.holders.rivalSlots(own, &room) {
-			for _, other := range q.holders[slot] {
+			for _, other := range q.holders.lines[slot] {
 				if other.by.IsStuck(now) && other.overlaps(own) {
 					return true
 				}

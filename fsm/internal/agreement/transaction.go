@@ -43,6 +43,8 @@ type Transaction struct {
 	stable   bool
 	failed   bool // Host.Check has returned false
 
+	sharesSlot bool // one of its slots has had another holder. This field only saves work, and is not saved
+
 	// These fields are set only in the entry in which the transaction leaves the queue.
 	ended   bool
 	overdue bool // it has no peers, and has waited too long

@@ -6,7 +6,6 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/headroom"
-	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -83,9 +82,7 @@ func (m *Machine) applyItems(items [][]byte, local []any) (applied int) {
 			}
 			e.refusals.all = true
 		}
-		if i%keyspace.PrefetchBatch == 0 && len(items)-i >= minPrefetchItems {
-			m.prefetchItems(items[i:min(len(items), i+keyspace.PrefetchBatch)])
-		}
+		m.Prefetch(items, i)
 		e.Item = i
 		e.Out = reply.Discard
 		if i < len(local) && local[i] != nil {

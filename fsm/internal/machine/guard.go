@@ -52,6 +52,7 @@ type Footprint struct {
 	earlier *refusals  // what the current entry has refused so far; nil outside of an entry
 	nested  bool       // the commands are part of an item that has passed the check, and has begun to run
 	slots   *slots.Set // if not nil, collects the slots that the commands use
+	room    [][]byte   // for the arguments of the next item; nil while it is in use
 }
 
 // A KeyUse says that commands use a key of database 0, or any keys of a slot.
@@ -182,9 +183,7 @@ func (f *Footprint) AddCommand(spec *command.Spec, db int, args [][]byte) {
 
 // addLinks adds the keys that the value of a key names.
 func (f *Footprint) addLinks(key []byte, write bool) {
-	db := f.State.Databases[0]
-	ref, _ := db.Find(key)
-	for _, name := range db.LinksAt(ref) {
+	for _, name := range f.State.Databases[0].LinksOf(key) {
 		if other := []byte(name); command.Slot(other) == command.Slot(key) {
 			f.checkHolds(KeyUse{Slot: command.Slot(other), Key: other, Writes: write})
 		}
@@ -216,10 +215,11 @@ func (f *Footprint) addAllKeys(write bool) {
 // AddItem adds everything that an item may use when it runs, including nested items that are checked only then. It ignores an item that
 // cannot be read.
 func (f *Footprint) AddItem(m *Machine, item []byte) {
-	spec, args, head, err := m.ReadItem(item, nil)
+	spec, args, head, err := m.ReadItem(item, f.room[:0])
 	if err != nil {
 		return
 	}
+	f.room = nil
 	f.Partial = head.Partial
 	f.addItem(m, spec, head.DB, args)
 	if h := ItemHooksOf(spec); h.Guarded == nil && h.Items != nil {
@@ -227,6 +227,7 @@ func (f *Footprint) AddItem(m *Machine, item []byte) {
 			f.AddItem(m, nested)
 		}
 	}
+	f.room = args
 }
 
 // addItem adds the command of an item. For an internal command, it adds what ItemHooks.Footprint reports and the nested commands that must

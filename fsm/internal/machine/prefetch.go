@@ -20,6 +20,14 @@ func prefetchCalls(p *keyspace.Prefetcher, db *keyspace.Database, calls []Call) 
 	p.Load(db)
 }
 
+// Prefetch may be called before each of several items runs. next is the index of that item. Now and then it loads the keys of the following
+// items into the CPU cache.
+func (m *Machine) Prefetch(items [][]byte, next int) {
+	if next%keyspace.PrefetchBatch == 0 && len(items)-next >= minPrefetchItems {
+		m.prefetchItems(items[next:min(len(items), next+keyspace.PrefetchBatch)])
+	}
+}
+
 // prefetchItems is like prefetchCalls, but for items.
 func (m *Machine) prefetchItems(items [][]byte) {
 	p := &m.entry.writer.prefetcher

@@ -117,11 +117,13 @@ func (p *parsed) checkCommands(m *machine.Machine) error {
 	if !p.isIndependent() {
 		return transactions.CheckCommands(m, p.commands)
 	}
+	var room [][]byte
 	for _, item := range p.commands {
-		spec, args, _, err := m.ReadItem(item, nil)
+		spec, args, _, err := m.ReadItem(item, room[:0])
 		if err != nil {
 			return err
 		}
+		room = args
 		if !MayWait(spec) {
 			return machine.ErrNested
 		}

@@ -155,6 +155,8 @@ type runner struct {
 	part        *part
 	now         int64 // the entry's clock
 	pass        *pass // nil unless the part is rehearsed, and its commands are running
+
+	holds othersHolds // state.State.Holds points to it while a command runs
 }
 
 func (r *runner) run() agreement.Progress {
@@ -174,6 +176,7 @@ func (r *runner) run() agreement.Progress {
 			m.EndUnit()
 			return agreement.Waiting
 		}
+		m.Prefetch(p.commands, p.next)
 		r.runCommand()
 		if p.isIndependent() && p.next < len(p.commands) {
 			m.EndUnit()
@@ -240,7 +243,8 @@ func (r *runner) runCommand() {
 	if !p.isIndependent() {
 		st.Clock = p.clock
 	}
-	st.Holds = othersHolds{r.section(), r.transaction, p.head.Slots != nil, r.isRehearsedScript()}
+	r.holds = othersHolds{r.section(), r.transaction, p.head.Slots != nil, r.isRehearsedScript()}
+	st.Holds = &r.holds
 	entry.Author = p.author
 	entry.Growth = headroom.Growth{Limit: p.limit, TokenLimit: p.tokenLimit, Share: p.share}
 	entry.Shortage = p.shortage
