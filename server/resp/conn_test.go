@@ -134,6 +134,36 @@ func TestConnQueryLimit(t *testing.T) {
 	}
 }
 
+// TestRefusedInputIsFreed: the connection of a refused client stays open for a while, so that it can read the error. Meanwhile it must not
+// keep the memory that the server is short of.
+func TestRefusedInputIsFreed(t *testing.T) {
+	t.Parallel()
+	const head = "*2\r\n$4\r\nECHO\r\n$5000000\r\n"
+	granted := int64(0)
+	o := testOptions(func(*Limits) {})
+	o.TakeMemory = func(n int64) bool {
+		granted += n
+		return granted < 2<<20
+	}
+	conn := NewConn(&scriptedConn{pieces: [][]byte{[]byte(ping + head), make([]byte, 5000000)}}, o)
+	conn.SetAuthenticated(true)
+	batch, err := conn.readCommands()
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn.ReadAhead()
+	if string(batch) != ping {
+		t.Errorf("the command in use has become %q", batch)
+	}
+	_, _ = conn.readCommands()
+	if e := conn.closeErr.Load(); e == nil || e.Reason != CloseQueryBuffer || !bytes.HasPrefix(e.Query, []byte(head)) {
+		t.Errorf("the connection has ended with %+v", e)
+	}
+	if used, free := conn.QueryBuffer(); used+free > minBuffer {
+		t.Errorf("the query buffer still has %d bytes", used+free)
+	}
+}
+
 func TestCloseErrorQuery(t *testing.T) {
 	t.Parallel()
 	ping := "*1\r\n$4\r\nPING\r\n"

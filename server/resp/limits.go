@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"syscall"
@@ -78,9 +79,13 @@ func (c *Conn) dropInput(problem, excess string) {
 	f.excess = excess
 	kept := f.start + min(c.pendingBytes(), maxErrorQuery)
 	bigbuf.Free(c.buf[kept:])
-	c.buf = c.buf[:kept]
-	f.line = f.start
+	c.buf = bytes.Clone(c.buf[f.start:kept]) // the connection may stay open for a while; see ExceededLimit
+	c.joined = nil
+	c.size = minBuffer
+	f.shift()
+	f.line = 0
 	c.overflowed = true
+	c.noteBuffer()
 }
 
 // ExceededLimit reports whether the client was sent an error that names a limit. The client is then probably still sending. If the
