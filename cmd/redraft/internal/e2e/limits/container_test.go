@@ -27,13 +27,14 @@ type containerCase struct {
 const (
 	outOfMemory = `^-OOM`
 	keyTooLarge = `^-OOM the next change, of the key "k"`
+	discarded   = `^-EXECABORT Transaction discarded because of: `
 )
 
 var containerCases = []containerCase{
 	{what: "RENAME of a Bloom filter", limitMiB: 200, feed: true, try: renameFilter},
-	{what: "a transaction that grows an index", limitMiB: 80, try: growIndex, refusal: outOfMemory},
+	{what: "a transaction that grows an index", limitMiB: 80, try: growIndex, refusal: discarded + "OOM"},
 	{what: "definitions of indexes", limitMiB: 100, try: defineIndexes, refusal: outOfMemory},
-	{what: "a JSON path with many matches", limitMiB: 200, try: matchNestedJSON, refusal: `^-(OOM|ERR)`},
+	{what: "a JSON path with many matches", limitMiB: 200, try: matchNestedJSON, refusal: discarded + "(OOM|the reply)"},
 	{what: "replies that are kept for tokens", limitMiB: 150, try: keepReplies, refusal: outOfMemory},
 	{what: "stalled consumers", limitMiB: 150, feed: true, try: stallConsumers},
 
@@ -54,6 +55,7 @@ var containerCases = []containerCase{
 	{what: "many stalled subscribers", limitMiB: 100, try: stallSubscribers},
 	{what: "a reply larger than the container", limitMiB: 100, try: readRepeatedly, refusal: `^-UNCERTAIN the replies need more memory`},
 	{what: "SORT of a long list", limitMiB: 100, try: sortList, refusal: outOfMemory},
+	{what: "a sparse string larger than the container", limitMiB: 200, try: extendSparseString, refusal: outOfMemory},
 	{what: "a script that only reads", limitMiB: 100, try: fillTable, refusal: outOfMemory},
 
 	{what: "a copy of a long string", limitMiB: 200, feed: true, try: copyFilled("APPEND k", mib, 45)},
@@ -314,8 +316,18 @@ func copyFilled(command string, each, sizeMiB int) func(*client) string {
 	}
 }
 
-func copySparseString(c *client) string {
+// extendSparseString asks for memory that the node does not need at once, but would need to load the key.
+func extendSparseString(c *client) string {
 	for size := 20; size <= 300; size += 20 {
+		if text := c.send(fmt.Sprintf("SETRANGE k %d x", size*mib)).firstError(); text != "" {
+			return text
+		}
+	}
+	return ""
+}
+
+func copySparseString(c *client) string {
+	for size := 20; size <= 140; size += 20 {
 		c.insist(fmt.Sprintf("SETRANGE k %d x", size*mib))
 	}
 	return c.copyKeys()
