@@ -7,14 +7,12 @@
 # front of the target. It has to work without bin/ as well: a source that matches nothing is no
 # error as long as another one does.
 
-# The image has no shell, so its directories are copies of this one.
-FROM scratch AS empty
-WORKDIR /empty
-
 FROM scratch AS runtime
 COPY LICENSE bin/redraft* /
-COPY --from=empty --chown=65534:65534 /empty /data
-COPY --from=empty --chown=65534:65534 /empty /secret
+# Without a shell, a directory of nobody's is made by copying a file. The older builder cannot copy
+# an empty one from another stage when it builds for another architecture.
+COPY --chown=65534:65534 LICENSE /data/
+COPY --chown=65534:65534 LICENSE /secret/
 USER 65534:65534
 WORKDIR /data
 VOLUME /data
