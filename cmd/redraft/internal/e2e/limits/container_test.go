@@ -232,9 +232,12 @@ func moveElement(size, otherMiB int) func(*client) string {
 	}
 }
 
+// moveMember adds its member while the feed is off. Otherwise SADD would need four times the size, which is about all the room there is.
 func moveMember(c *client) string {
 	member := argument{size: 30 * mib}
+	c.insist("CONFIG SET changes-keep-bytes 0")
 	c.insist("SADD a short", member)
+	c.insist("CONFIG SET changes-keep-bytes 1gb")
 	return c.collect().send("SMOVE a b", member).firstError()
 }
 
