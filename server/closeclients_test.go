@@ -29,7 +29,7 @@ func TestCloseClients(t *testing.T) {
 		}
 		n.delayLog(100 * time.Millisecond)
 		a.send("set key other")
-		synctest.Wait() // the command waits for its entry
+		awaitArrival() // the command waits for its entry
 		_, hurry, _ := stagesOfClose(n.srv)
 		hurry()
 		a.expectReplies("+OK")

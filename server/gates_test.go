@@ -6,7 +6,6 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/consistency"
@@ -189,7 +188,7 @@ func TestStartWithALeader(t *testing.T) {
 		c.expect("get a", "-"+errs.CatchingUp)
 		c.expect("set a 1", "-"+errs.CatchingUp)
 		c.send("get a", "set b 1", "get b")
-		synctest.Wait()
+		awaitArrival()
 		n.cluster.follows.Store(false)
 		n.cluster.changeStatus(func(s *Status) { s.State, s.Joined = "leader", true })
 		n.srv.Ready()
@@ -208,7 +207,7 @@ func TestStartWithoutAPassword(t *testing.T) {
 		early.expect("ping", "+PONG")
 		waits.send("set a 1")
 		sets.send("config set requirepass mine")
-		synctest.Wait() // until the commands wait for Ready
+		awaitArrival() // until the commands wait for Ready
 		n.replayPassword("former")
 		former, right := n.dial(), n.dial()
 		early.expect("ping", "-"+errs.NoAuth)

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -364,7 +363,7 @@ func TestWriteDuringLongStartIsDropped(t *testing.T) {
 			c := n.dial()
 			c.write("PING\r\nINCR a\r\n")
 			c.closeWrite()
-			synctest.Wait() // until the commands wait for Ready
+			awaitArrival() // until the commands wait for Ready
 			time.Sleep(2 * testElection)
 			n.srv.Ready()
 			c.expectReplies("+PONG", "-"+errs.NoLeader)

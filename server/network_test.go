@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -25,6 +26,10 @@ type simulation struct {
 func simulate(t *testing.T, test func(t testing.TB)) {
 	synctest.Test(t, func(t *testing.T) { test(simulation{t, memnet.New()}) })
 }
+
+// awaitArrival lets the commands that clients have sent reach their nodes, and run until they wait. synctest.Wait alone would not do, because
+// the simulated network has a latency.
+func awaitArrival() { synctest.Sleep(10 * time.Millisecond) }
 
 // networkOf returns the network of a simulation, or nil.
 func networkOf(t testing.TB) Network {

@@ -102,7 +102,7 @@ func TestPauseStopsWriteAtGate(t *testing.T) {
 		producer.expect("set key value", "+OK")
 		time.Sleep(time.Second)
 		producer.send("rpush list x")
-		synctest.Wait()
+		awaitArrival()
 		admin.expect("client pause 600000 write", "+OK")
 		time.Sleep(3 * time.Second) // longer than heartbeat-timeout
 		admin.expect("llen list", ":0")

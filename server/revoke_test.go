@@ -38,7 +38,7 @@ func TestLostRightsEndCommands(t *testing.T) {
 			if c.reply != "" {
 				user.expectReplies(c.reply)
 			}
-			synctest.Wait()
+			awaitArrival()
 			admin.expect("acl setuser u -flushall", "+OK")
 			synctest.Wait()
 			if list := admin.do("client list"); !strings.Contains(list, "user=u ") {

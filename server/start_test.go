@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -78,7 +77,7 @@ func TestPasswordDuringLongStart(t *testing.T) {
 		right, wrong := n.dial(), n.dial()
 		right.send("auth sesame")
 		wrong.send("hello 2 auth nobody x")
-		synctest.Wait() // until the commands wait for Ready
+		awaitArrival() // until the commands wait for Ready
 		n.replayPassword("sesame")
 		n.srv.Ready()
 		right.expectReplies("+OK")
@@ -160,7 +159,7 @@ func TestNothingOutlastsTheStart(t *testing.T) {
 				c.do(line)
 			}
 			c.send(lines[last])
-			synctest.Wait() // until the commands wait for Ready
+			awaitArrival() // until the commands wait for Ready
 			n.replayPassword("sesame")
 			n.srv.Ready()
 			if got := c.read(); !strings.HasPrefix(got, "-") || !strings.Contains(got, "NOAUTH") {
