@@ -314,12 +314,13 @@ fuzz: ## every fuzz target for FUZZTIME (60s)
 fuzz-short: ## every fuzz target for a thousand inputs
 	@.ci/fuzz env $(GO_TEST) $(FUZZFLAGS) -fuzztime 1000x
 
-# Only test-timed needs the machine to itself. The fuzzer gets one worker, so that it leaves time for the other sequences.
+# test-timed needs the machine to itself. So does faults-short, whose runs count only at a minimum rate.
+# The fuzzer gets one worker, so that it leaves time for the other sequences.
 .PHONY: nightly
 nightly: references ## what CI leaves out: limits on wall time, long forms, older releases, other systems, more passes over fsm, the simulator, faults with processes, the browser, the chart, a real S3 server, fuzzing
-	@status=0; .ci/side-by-side test-timed || status=1; \
+	@status=0; .ci/side-by-side 'test-timed faults-short' || status=1; \
 	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-all test-poison determinism' \
-	  'simulate-bugs simulate-nightly faults-short differential test-browser test-chart test-object-store lint-heavy test-portable darwin' fuzz || status=1; exit $$status
+	  'simulate-bugs simulate-nightly differential test-browser test-chart test-object-store lint-heavy test-portable darwin' fuzz || status=1; exit $$status
 
 WITH_REFERENCES := REDRAFT_REFERENCES=$(abspath $(REFERENCES))
 ALL_TESTS := $(WITH_REFERENCES) REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1
