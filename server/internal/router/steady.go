@@ -21,11 +21,13 @@ func (r *Request) beginCheckingReads() {
 	if c.ReadLevel(false).Kind < consistency.Linearizable {
 		return
 	}
+	arrived := c.since
 	for _, b := range r.batches {
-		b.noted = c.router.groups.Committed(b.number)
-		b.steadyAt = b.noted
+		progress := c.router.groups.ProgressAfter(b.number, arrived)
+		b.noted = progress.Index
+		b.steadyAt = progress.Index
+		c.since = max(c.since, progress.By)
 	}
-	c.since = c.router.groups.Now()
 	r.sequence.checksReads = true
 }
 
