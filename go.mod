@@ -24,7 +24,7 @@ require (
 	github.com/redis/rueidis v1.0.80
 	github.com/spf13/pflag v1.1.0
 	github.com/tidwall/btree v1.8.2
-	github.com/tidwall/redcon v1.6.4
+	github.com/tidwall/redcon v1.6.5
 	github.com/yuin/gopher-lua v1.1.2
 	github.com/zeebo/xxh3 v1.2.1
 	go.etcd.io/bbolt v1.5.1
