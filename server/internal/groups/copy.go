@@ -34,7 +34,7 @@ type Copy struct {
 	renewal       renewal
 	scriptCalls   core.CallPosition // the last command that a script of an entry has shown to monitors; guarded by the machine's lock
 	Reads         Confirmer
-	progress      atomic.Pointer[Progress] // the last result of Set.ProgressAfter
+	progress      lastProgress
 	Uploads       Uploads
 	Courier       *coordinator.Courier
 	KeptInTerm    atomic.Uint64 // the last term whose leader said that it would not pass the leadership on to a master

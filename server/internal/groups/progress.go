@@ -1,5 +1,7 @@
 package groups
 
+import "sync"
+
 // Progress says that a group had committed the entry at Index before any Moment after By was taken.
 type Progress struct {
 	Index uint64
@@ -14,11 +16,29 @@ func (s *Set) ProgressAfter(number int, arrived Moment) Progress {
 		index := s.Committed(number)
 		return Progress{Index: index, By: s.Now()}
 	}
-	if last := g.progress.Load(); last != nil && last.By > arrived {
-		return *last
+	progress := g.progress.load()
+	if progress.By <= arrived {
+		progress.Index = s.Committed(number)
+		progress.By = s.Next()
+		g.progress.store(progress)
 	}
-	index := s.Committed(number)
-	progress := &Progress{Index: index, By: s.Next()}
-	g.progress.Store(progress)
-	return *progress
+	return progress
+}
+
+// lastProgress is the last result of Set.ProgressAfter for a copy. An atomic pointer would make reads allocate.
+type lastProgress struct {
+	mu    sync.Mutex
+	value Progress
+}
+
+func (l *lastProgress) load() Progress {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.value
+}
+
+func (l *lastProgress) store(p Progress) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.value = p
 }
